@@ -141,6 +141,7 @@ func expectOfAgent(r row, agent string) (n int, known bool) {
 var options = map[string]int{
 	"chart fleet with bootstrap.enabled": 1,
 	"chart fleet with metrics.enabled":   1,
+	"more than one controller.replicas":  0,
 	"a token without spec.ttl":           0,
 	"bootstrap.repo":                     0,
 	"a bundle of a person":               0,
