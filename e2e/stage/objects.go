@@ -130,6 +130,13 @@ func (s *Stage) AwaitConnected(ctx context.Context, workspace, name string) (*fl
 	return s.AwaitCluster(ctx, workspace, name, "Registered and AgentConnected", Connected)
 }
 
+// AwaitTrue waits until a condition of a Cluster is True. Conditions have different writers: that one of them is there says
+// nothing yet of another.
+func (s *Stage) AwaitTrue(ctx context.Context, workspace, name, condition string) error {
+	_, err := s.AwaitCluster(ctx, workspace, name, condition, func(c *fleet.Cluster) bool { return IsTrue(c.Status.Conditions, condition) })
+	return err
+}
+
 // Connected says that a cluster is registered and its agent connected.
 func Connected(c *fleet.Cluster) bool {
 	return IsTrue(c.Status.Conditions, fleet.ClusterConditionRegistered) && IsTrue(c.Status.Conditions, fleet.ClusterConditionAgentConnected)

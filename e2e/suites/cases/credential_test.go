@@ -30,8 +30,8 @@ func TestClusterHealsWhenTheAgentsAccountIsDeleted(t *testing.T) {
 		ok := len(list) == 1 && list[0].UID != before[0].UID && stage.IsTrue(list[0].Status.Conditions, fleet.RegistrationConditionCredentialUsed)
 		return ok, describe(list), err
 	})
-	cluster := b.connected(t, p, "edge")
-	require.True(t, stage.IsTrue(cluster.Status.Conditions, fleet.ClusterConditionCredentialValid), stage.Conditions(cluster.Status.Conditions))
+	b.connected(t, p, "edge")
+	require.NoError(t, b.AwaitTrue(until(t), p.workspace, "edge", fleet.ClusterConditionCredentialValid))
 	require.True(t, agent.Running(), "the agent heals without a restart of its process")
 	stillThere()
 }

@@ -62,7 +62,7 @@ func TestAnAgentFollowsEachNewConfigurationWhileTheAPIServerRestarts(t *testing.
 		awaitBeat(t, address, since)
 		cluster := b.connected(t, p)
 		require.Zero(t, cluster.Spec.RedeployAgentGeneration)
-		require.True(t, stage.IsTrue(cluster.Status.Conditions, fleet.ClusterConditionImported), stage.Conditions(cluster.Status.Conditions))
+		require.NoError(t, b.AwaitTrue(until(t), p.workspace, p.cluster, fleet.ClusterConditionImported))
 	}
 }
 
