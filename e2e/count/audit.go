@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -90,14 +92,25 @@ func (l *AuditLog) Read(visit func(Entry)) error {
 	}
 }
 
-// ReadAuditLog counts the requests in an API server's audit log. Each request is counted once, when it is answered, a
-// watch when it starts.
-func ReadAuditLog(path string) (Counts, error) {
-	counts := Counts{}
-	if err := NewAuditLog(path).Read(func(e Entry) { counts[e.Key]++ }); err != nil {
+// Tally counts the requests in an API server's audit log: each once, when it is answered, a watch when it starts. It reads
+// no line twice, so it may be asked often, and by several goroutines.
+type Tally struct {
+	mu     sync.Mutex
+	log    *AuditLog
+	counts Counts
+}
+
+// NewTally counts from the beginning. The file may come later.
+func NewTally(path string) *Tally { return &Tally{log: NewAuditLog(path), counts: Counts{}} }
+
+// Counts are all requests up to now. They are the caller's own.
+func (t *Tally) Counts() (Counts, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if err := t.log.Read(func(e Entry) { t.counts[e.Key]++ }); err != nil {
 		return nil, err
 	}
-	return counts, nil
+	return maps.Clone(t.counts), nil
 }
 
 // counts picks one stage per request: the end of a watch says nothing new.

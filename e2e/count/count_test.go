@@ -74,7 +74,8 @@ func TestAuditLogIsCountedOncePerRequest(t *testing.T) {
 {"stage":"ResponseComplete","verb":"get","requestURI":"/readyz?verbose","userAgent":"kubectl","user":{"username":"admin"}}
 {"stage":"ResponseCom`
 	require.NoError(t, os.WriteFile(log, []byte(lines), 0o600))
-	counts, err := ReadAuditLog(log)
+	tally := NewTally(log)
+	counts, err := tally.Counts()
 	require.NoError(t, err)
 	require.Equal(t, Counts{
 		{User: "u", UserAgent: "fleet", Verb: "watch", Resource: "secrets"}:                               1,
@@ -82,10 +83,15 @@ func TestAuditLogIsCountedOncePerRequest(t *testing.T) {
 		{User: "admin", UserAgent: "kubectl", Verb: "get", Path: "/readyz"}:                               1,
 	}, counts)
 
+	require.NoError(t, os.WriteFile(log, []byte(lines+`plete","verb":"get","requestURI":"/livez","userAgent":"kubectl"}`+"\n"), 0o600))
+	later, err := tally.Counts()
+	require.NoError(t, err)
+	require.Equal(t, Counts{{UserAgent: "kubectl", Verb: "get", Path: "/livez"}: 1}, later.Sub(counts))
+
 	require.NoError(t, os.WriteFile(log, []byte("nonsense\n"), 0o600))
-	_, err = ReadAuditLog(log)
+	_, err = NewTally(log).Counts()
 	require.ErrorContains(t, err, "line 1")
-	_, err = ReadAuditLog(log + ".missing")
+	_, err = NewTally(log + ".missing").Counts()
 	require.Error(t, err)
 }
 

@@ -175,10 +175,13 @@ func (m module) ldflags(ctx context.Context) (string, error) {
 	return flags + variable + "gitVersion=" + version + variable + "gitMajor=" + parts[0] + variable + "gitMinor=" + parts[1], nil
 }
 
+// lessCollecting has a Go program spend memory to save processor time.
+const lessCollecting = "GOGC=300"
+
 func (m module) command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "go", args...)
 	cmd.Dir = m.dir
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOWORK=off")
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOWORK=off", lessCollecting)
 	return cmd
 }
 

@@ -192,6 +192,10 @@ func (c *ControlPlane) start(ctx context.Context, spec proc.Spec) error {
 		return fmt.Errorf("%s of %s runs already", spec.Name, c.Name)
 	}
 	spec.Log, spec.Detached = c.Log(spec.Name), c.state.Detached
+	if c.state.StartedBy == ByTest {
+		// Tests have several control planes on few cores. What is measured keeps the settings that Kubernetes comes with.
+		spec.Env = append(spec.Env, lessCollecting)
+	}
 	p, err := proc.Start(context.WithoutCancel(ctx), spec)
 	if err != nil {
 		return fmt.Errorf("control plane %s: %w", c.Name, err)

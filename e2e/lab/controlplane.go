@@ -28,6 +28,8 @@ type ControlPlane struct {
 	// URL is the API server's address; it stays over restarts.
 	URL string
 
+	requests *count.Tally
+
 	mu        sync.Mutex
 	state     state
 	slot      *slot
@@ -101,7 +103,7 @@ func prepare(ctx context.Context, dir string, options Options, binaries Binaries
 	}
 	c = &ControlPlane{
 		Name: options.Name, Dir: dir, URL: s.url(options.Nodes),
-		slot: s, processes: map[string]*proc.Process{},
+		slot: s, processes: map[string]*proc.Process{}, requests: count.NewTally(filepath.Join(dir, fileAuditLog)),
 		state: state{
 			Name: options.Name, Version: options.Version, Slot: s.number, Detached: options.Detached, Audit: options.Audit,
 			StartedBy: options.StartedBy, Created: time.Now().UTC(), Binaries: binaries, Processes: map[string]proc.Identity{},
@@ -161,7 +163,7 @@ func Open(dir string) (*ControlPlane, error) {
 	}
 	c := &ControlPlane{
 		Name: s.Name, Dir: dir, URL: s.URL, state: s,
-		slot: &slot{number: s.Slot}, processes: map[string]*proc.Process{},
+		slot: &slot{number: s.Slot}, processes: map[string]*proc.Process{}, requests: count.NewTally(filepath.Join(dir, fileAuditLog)),
 	}
 	pair, err := c.readPair(fileServingCA)
 	c.ca = pair.Cert
@@ -234,7 +236,7 @@ func (c *ControlPlane) Requests() (count.Counts, error) {
 	if !c.state.Audit {
 		return nil, fmt.Errorf("%s was started without Options.Audit: nothing was counted", c.Name)
 	}
-	return count.ReadAuditLog(c.AuditLog())
+	return c.requests.Counts()
 }
 
 // Log is the path of a component's log: etcd, kube-apiserver, kube-controller-manager, kube-scheduler or a node.

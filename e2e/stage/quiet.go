@@ -20,7 +20,7 @@ func AwaitQuiet(t testing.TB, limit time.Duration, cluster *Cluster, keep ...fun
 	since := time.Now()
 	ctx, cancel := context.WithTimeout(t.Context(), limit)
 	defer cancel()
-	err := AwaitEvery(ctx, calm/4, "a while without such requests", func(context.Context) (bool, string, error) { // each reads the whole log
+	err := AwaitEvery(ctx, calm/4, "a while without such requests", func(context.Context) (bool, string, error) {
 		now, err := cluster.Requests()
 		if err != nil {
 			return false, "", err
