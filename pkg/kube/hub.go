@@ -13,6 +13,7 @@ import (
 	corev1 "github.com/rancher/wrangler/v3/pkg/generated/controllers/core/v1"
 	rbacv1 "github.com/rancher/wrangler/v3/pkg/generated/controllers/rbac/v1"
 	"github.com/rancher/wrangler/v3/pkg/schemes"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/dynamic"
@@ -72,7 +73,7 @@ func NewHub(_ context.Context, cfg *rest.Config, opts HubOptions) (*Hub, error) 
 	if err != nil {
 		return nil, fmt.Errorf("hub clients: %w", err)
 	}
-	clientFactory, err := client.NewSharedClientFactory(cfg, &client.SharedClientFactoryOptions{Scheme: schemes.All})
+	clientFactory, err := client.NewSharedClientFactory(preferProtobuf(cfg), &client.SharedClientFactoryOptions{Scheme: schemes.All})
 	if err != nil {
 		return nil, fmt.Errorf("hub clients: %w", err)
 	}
@@ -109,6 +110,14 @@ func hubConfig(cfg *rest.Config, userAgent string) *rest.Config {
 	if cfg.Timeout > 0 || cfg.WrapTransport == nil {
 		WithCallTimeout(cfg, CallTimeout)
 	}
+	return cfg
+}
+
+// preferProtobuf has built-in kinds read as they are stored; custom kinds are served as JSON all the same. Whoever may write one
+// Secret anywhere can give it a time in the year 10000, and no list that has it can be read from JSON.
+func preferProtobuf(cfg *rest.Config) *rest.Config {
+	cfg = rest.CopyConfig(cfg)
+	cfg.AcceptContentTypes = runtime.ContentTypeProtobuf + "," + runtime.ContentTypeJSON
 	return cfg
 }
 

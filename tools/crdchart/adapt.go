@@ -69,11 +69,30 @@ func bound(schema map[string]any) {
 	switch {
 	case schema["format"] == "date-time":
 		schema["pattern"] = timePattern
+		noList(schema)
+	case schema["format"] == "byte":
+		noList(schema)
+	case schema["format"] == "int32": // API servers before 1.36 take the format for a remark
+		within32Bits(schema)
 	case schema["x-kubernetes-int-or-string"] != true:
 	case quantity:
 		schema["pattern"], schema["maxLength"] = quantityPattern, maxQuantity
 	default:
-		schema["minimum"], schema["maximum"] = math.MinInt32, math.MaxInt32
+		within32Bits(schema)
+	}
+}
+
+// noList gives a string bounds that no list meets: an API server takes any list for a string that has a format.
+func noList(schema map[string]any) {
+	schema["minItems"], schema["maxItems"] = 1, 0
+}
+
+// within32Bits bounds a number on each side on which it has no bound of its own.
+func within32Bits(schema map[string]any) {
+	for side, limit := range map[string]int{"minimum": math.MinInt32, "maximum": math.MaxInt32} {
+		if _, has := schema[side]; !has {
+			schema[side] = limit
+		}
 	}
 }
 

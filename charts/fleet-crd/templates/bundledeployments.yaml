@@ -154,6 +154,8 @@ spec:
                     description: Certificates, in PEM, that the Helm repository is
                       trusted by.
                     format: byte
+                    maxItems: 0
+                    minItems: 1
                     nullable: true
                     type: string
                   helmOpInsecureSkipTLSVerify:
@@ -1150,6 +1152,8 @@ spec:
                     createdAt:
                       description: When the resource was created.
                       format: date-time
+                      maxItems: 0
+                      minItems: 1
                       nullable: true
                       pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?Z$
                       type: string

@@ -414,6 +414,8 @@ spec:
                     description: Certificates, in PEM, that the Helm repository is
                       trusted by.
                     format: byte
+                    maxItems: 0
+                    minItems: 1
                     nullable: true
                     type: string
                   helmOpInsecureSkipTLSVerify:

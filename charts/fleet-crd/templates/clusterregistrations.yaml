@@ -159,6 +159,8 @@ spec:
                                         the corresponding nodeSelectorTerm, in the
                                         range 1-100.
                                       format: int32
+                                      maximum: 2147483647
+                                      minimum: -2147483648
                                       type: integer
                                   required:
                                   - preference
@@ -442,6 +444,8 @@ spec:
                                         weight associated with matching the corresponding podAffinityTerm,
                                         in the range 1-100.
                                       format: int32
+                                      maximum: 2147483647
+                                      minimum: -2147483648
                                       type: integer
                                   required:
                                   - podAffinityTerm
@@ -802,6 +806,8 @@ spec:
                                         weight associated with matching the corresponding podAffinityTerm,
                                         in the range 1-100.
                                       format: int32
+                                      maximum: 2147483647
+                                      minimum: -2147483648
                                       type: integer
                                   required:
                                   - podAffinityTerm
@@ -1345,6 +1351,8 @@ spec:
                   time:
                     description: When.
                     format: date-time
+                    maxItems: 0
+                    minItems: 1
                     pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?Z$
                     type: string
                 type: object
@@ -1403,11 +1411,15 @@ spec:
                     expires:
                       description: When the token ends. Empty if it does not.
                       format: date-time
+                      maxItems: 0
+                      minItems: 1
                       pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?Z$
                       type: string
                     issued:
                       description: When the token was made.
                       format: date-time
+                      maxItems: 0
+                      minItems: 1
                       pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?Z$
                       type: string
                     type:

@@ -125,6 +125,8 @@ spec:
               expires:
                 description: When the token ends. Empty if it does not.
                 format: date-time
+                maxItems: 0
+                minItems: 1
                 pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?Z$
                 type: string
               secretName:
@@ -144,6 +146,8 @@ spec:
                 description: How many requests were granted with the token. Counted
                   only for a token with a limit.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
             type: object
         type: object

@@ -29,6 +29,8 @@ spec:
           content:
             description: The resources, as compressed JSON.
             format: byte
+            maxItems: 0
+            minItems: 1
             nullable: true
             type: string
           kind:

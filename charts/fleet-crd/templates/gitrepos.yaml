@@ -76,6 +76,8 @@ spec:
                 description: Certificates, in PEM, that the repository is trusted
                   by.
                 format: byte
+                maxItems: 0
+                minItems: 1
                 nullable: true
                 type: string
               clientSecretName:
@@ -378,16 +380,22 @@ spec:
               lastPollingTriggered:
                 description: When the repository was asked for changes last.
                 format: date-time
+                maxItems: 0
+                minItems: 1
                 pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?Z$
                 type: string
               lastSyncedImageScanTime:
                 description: When results of image scans were committed last.
                 format: date-time
+                maxItems: 0
+                minItems: 1
                 pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?Z$
                 type: string
               lastWebhookTime:
                 description: When a webhook announced it.
                 format: date-time
+                maxItems: 0
+                minItems: 1
                 pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?Z$
                 type: string
               observedGeneration:

@@ -424,6 +424,8 @@ spec:
                     description: Certificates, in PEM, that the Helm repository is
                       trusted by.
                     format: byte
+                    maxItems: 0
+                    minItems: 1
                     nullable: true
                     type: string
                   helmOpInsecureSkipTLSVerify:
@@ -1405,6 +1407,8 @@ spec:
               lastPollingTriggered:
                 description: When the repository was asked for a new version last.
                 format: date-time
+                maxItems: 0
+                minItems: 1
                 pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?Z$
                 type: string
               perClusterResourceCounts:

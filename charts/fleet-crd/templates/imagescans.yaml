@@ -152,6 +152,8 @@ spec:
               lastScanTime:
                 description: When the registry was asked last.
                 format: date-time
+                maxItems: 0
+                minItems: 1
                 pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?Z$
                 type: string
               latestDigest:

@@ -231,6 +231,8 @@ spec:
               nextStartTime:
                 description: When the time begins next.
                 format: date-time
+                maxItems: 0
+                minItems: 1
                 pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?Z$
                 type: string
             type: object

@@ -1,12 +1,17 @@
 package badinput_test
 
 import (
+	"context"
+	"encoding/json"
+	"fmt"
 	"testing"
+	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -14,50 +19,92 @@ import (
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 )
 
+// awkward are values, as JSON, that some type of Go does not read.
+var awkward = []string{
+	`[]`, `["x"]`, `[300]`, `{}`, `{"a":1}`, `true`, `1.5`, `3000000000`, `-3000000000`, `9223372036854775808`, `1e30`, `1.0000000001`,
+	`""`, `"soon"`, `"YQ"`, `"===="`, `"a-_b"`, `"1e1.5"`, `"1e99999999999"`, `"9999999999h"`,
+	`"2026-03-01t00:00:00z"`, `"9999-12-31T23:59:59-12:00"`, `"2026-02-30T00:00:00Z"`, `"2026-03-01T23:59:60Z"`, `"2026-03-01T24:00:00Z"`,
+}
+
+// field stands for all of its type. patch has a place for its value.
+type field struct{ patch, good string }
+
 // Attack 15: an object that the API server takes and Go cannot read would keep the hub from listing its whole kind.
 func TestTheAPITakesNothingThatTheHubCannotRead(t *testing.T) {
 	b := ofTheBed(t)
 	t.Parallel()
 	p := newPlace()
 	require.NoError(t, b.EnsureNamespace(t.Context(), p.workspace))
-	create := func(resource schema.GroupVersionResource, kind, name string, spec map[string]any, how metav1.CreateOptions) error {
-		u := &unstructured.Unstructured{Object: map[string]any{"spec": spec}}
-		u.SetGroupVersionKind(fleet.SchemeGroupVersion.WithKind(kind))
-		u.SetName(name)
-		_, err := b.Hub.Dynamic.Resource(resource).Namespace(p.workspace).Create(t.Context(), u, how)
-		return err
-	}
-	inVain := metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}}
-	limits := func(cpu any) map[string]any {
-		return map[string]any{"agentResources": map[string]any{"limits": map[string]any{"cpu": cpu}}}
-	}
-	for _, good := range []any{"1", "100m", "1.5", "1e3", int64(2)} {
-		require.NoError(t, create(stage.Clusters, "Cluster", "good", limits(good), inVain), "%v", good)
-	}
-	for _, bad := range []any{"1e1.5", "1e99999999999"} {
-		err := create(stage.Clusters, "Cluster", "bad", limits(bad), inVain)
-		require.True(t, apierrors.IsInvalid(err), "%v: %v", bad, err)
-		require.ErrorContains(t, err, "spec.agentResources.limits.cpu")
-	}
-	most := func(n any) map[string]any {
-		return map[string]any{"rolloutStrategy": map[string]any{"maxUnavailable": n}}
-	}
-	for _, good := range []any{"10%", int64(5)} {
-		require.NoError(t, create(stage.Bundles, "Bundle", "good", most(good), inVain), "%v", good)
-	}
-	err := create(stage.Bundles, "Bundle", "bad", most(int64(3_000_000_000)), inVain)
-	require.True(t, apierrors.IsInvalid(err), "%v", err)
-	require.ErrorContains(t, err, "spec.rolloutStrategy.maxUnavailable")
+	named := metav1.ObjectMeta{Name: "some"}
+	require.NoError(t, stage.Create(t.Context(), b.Hub, stage.Clusters, "Cluster", p.workspace, &fleet.Cluster{ObjectMeta: named}))
+	require.NoError(t, stage.Create(t.Context(), b.Hub, stage.Bundles, "Bundle", p.workspace, &fleet.Bundle{ObjectMeta: named}))
 
-	require.NoError(t, create(stage.Clusters, "Cluster", "edge", map[string]any{}, metav1.CreateOptions{}))
-	for field, value := range map[string]string{
-		"status.agent.lastSeen":            `{"agent":{"lastSeen":"2026-03-01t00:00:00z","namespace":""}}`,
-		"status.agent.upgrade.since":       `{"agent":{"lastSeen":null,"namespace":"","upgrade":{"since":"9999-12-31T23:59:59-12:00"}}}`,
-		"status.garbageCollectionInterval": `{"garbageCollectionInterval":"soon"}`,
-	} {
-		_, err := b.Hub.Dynamic.Resource(stage.Clusters).Namespace(p.workspace).Patch(t.Context(), "edge", types.MergePatchType,
-			[]byte(`{"status":`+value+`}`), metav1.PatchOptions{DryRun: inVain.DryRun}, "status")
-		require.True(t, apierrors.IsInvalid(err), "%s: %v", field, err)
-		require.ErrorContains(t, err, field)
+	refusedOrRead[fleet.Cluster](t, b, p, stage.Clusters, []field{
+		{`{"spec":{"agentResources":{"limits":{"cpu":%s}}}}`, `"100m"`},
+		{`{"spec":{"redeployAgentGeneration":%s}}`, `7`},
+		{`{"spec":{"agentAffinity":{"nodeAffinity":{"preferredDuringSchedulingIgnoredDuringExecution":[{"preference":{},"weight":%s}]}}}}`, `7`},
+		{`{"spec":{"templateValues":%s}}`, `{"a":[1]}`},
+	})
+	refusedOrRead[fleet.Cluster](t, b, p, stage.Clusters, []field{
+		{`{"status":{"agent":{"lastSeen":%s}}}`, `"2026-03-01T00:00:00Z"`},
+		{`{"status":{"garbageCollectionInterval":%s}}`, `"15m"`},
+		{`{"status":{"summary":{"ready":%s}}}`, `7`},
+	}, "status")
+	refusedOrRead[fleet.Bundle](t, b, p, stage.Bundles, []field{
+		{`{"spec":{"rolloutStrategy":{"maxUnavailable":%s}}}`, `"10%"`},
+		{`{"spec":{"helmOpOptions":{"helmOpCABundle":%s}}}`, `"YQ=="`},
+		{`{"spec":{"helm":{"values":%s}}}`, `{"a":[1]}`},
+	})
+}
+
+// refusedOrRead tries all awkward values in fields of an object, without storing any.
+func refusedOrRead[T any](t *testing.T, b *bed, p place, resource schema.GroupVersionResource, fields []field, subresource ...string) {
+	t.Helper()
+	for _, f := range fields {
+		for _, value := range append([]string{f.good}, awkward...) {
+			patch := fmt.Appendf(nil, f.patch, value)
+			taken, err := b.Hub.Dynamic.Resource(resource).Namespace(p.workspace).Patch(t.Context(), "some", types.MergePatchType, patch,
+				metav1.PatchOptions{DryRun: []string{metav1.DryRunAll}}, subresource...)
+			if apierrors.IsInvalid(err) && value != f.good {
+				continue
+			}
+			require.NoError(t, err, "%s", patch)
+			served, err := taken.MarshalJSON()
+			require.NoError(t, err)
+			assert.NoError(t, json.Unmarshal(served, new(T)), "taken, and cannot be read: %s", patch)
+		}
 	}
+}
+
+// Attack 15: whoever writes an object writes the times in its managedFields, and this one is in the year 10000 once it is stored.
+func TestATimeBeyondAllYearsInMetadataBlindsNoHub(t *testing.T) {
+	b := ofTheBed(t)
+	t.Parallel()
+	p := newPlace()
+	require.NoError(t, b.EnsureNamespace(t.Context(), p.workspace))
+	labelled := metav1.ObjectMeta{Name: "far", Labels: map[string]string{"a": "b"}}
+	secrets := b.Hub.Kube.CoreV1().Secrets(p.workspace)
+	_, err := secrets.Create(t.Context(), &corev1.Secret{ObjectMeta: labelled}, metav1.CreateOptions{})
+	require.NoError(t, err)
+	require.NoError(t, stage.Create(t.Context(), b.Hub, stage.Tokens, "ClusterRegistrationToken", p.workspace,
+		&fleet.ClusterRegistrationToken{ObjectMeta: metav1.ObjectMeta{Name: "farther", Labels: labelled.Labels}}))
+
+	const patch = `{"metadata":{"labels":{"c":"d"},"managedFields":[{"manager":"m","operation":"Update","apiVersion":%q,` +
+		`"time":"9999-12-31T23:59:59-12:00","fieldsType":"FieldsV1","fieldsV1":{"f:metadata":{"f:labels":{"f:a":{}}}}}]}}`
+	stored, err := secrets.Patch(t.Context(), "far", types.MergePatchType, fmt.Appendf(nil, patch, "v1"), metav1.PatchOptions{})
+	require.NoError(t, err)
+	require.Contains(t, fmt.Sprint(stored.ManagedFields), "10000-01-0", "the API server does not take it any more")
+	_, err = b.Hub.Dynamic.Resource(stage.Tokens).Namespace(p.workspace).Patch(t.Context(), "farther", types.MergePatchType,
+		fmt.Appendf(nil, patch, fleet.SchemeGroupVersion), metav1.PatchOptions{})
+	t.Logf("of a custom kind the API server says: %v", err)
+
+	// The hub still hears of both kinds: it answers a token, and makes its Secret again.
+	_, err = b.NewToken(until(t), p.workspace, "next", fleet.ClusterRegistrationTokenSpec{TTL: &metav1.Duration{Duration: time.Hour}})
+	require.NoError(t, err)
+	require.NoError(t, secrets.Delete(t.Context(), "next", metav1.DeleteOptions{}))
+	await(t, "the Secret of the token", func(ctx context.Context) (bool, string, error) {
+		_, err := secrets.Get(ctx, "next", metav1.GetOptions{})
+		return err == nil, "", err
+	})
+	require.NoError(t, secrets.Delete(t.Context(), "far", metav1.DeleteOptions{}))
 }

@@ -3,6 +3,7 @@ package crdfacts
 import (
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 )
@@ -84,7 +85,7 @@ func flags(schema map[string]any) []string {
 		flags = append(flags, flag)
 	}
 	for _, key := range []string{"minLength", "maxLength", "maxItems", "maxProperties", "minItems", "minimum", "maximum"} {
-		if value, ok := schema[key]; ok && !isReadable(schema) {
+		if value, ok := schema[key]; ok && !isReadable(schema) && value != float64(math.MinInt32) && value != float64(math.MaxInt32) {
 			flags = append(flags, fmt.Sprintf("%s=%v", key, value))
 		}
 	}
@@ -103,7 +104,7 @@ func flags(schema map[string]any) []string {
 
 // isReadable says whether a schema has the bounds of its type, which are the same everywhere: see readable_test.go.
 func isReadable(schema map[string]any) bool {
-	return schema["format"] == "date-time" || schema["x-kubernetes-int-or-string"] == true
+	return schema["format"] == "date-time" || schema["format"] == "byte" || schema["x-kubernetes-int-or-string"] == true
 }
 
 func required(schema map[string]any, name string) bool {

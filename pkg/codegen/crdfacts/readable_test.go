@@ -119,3 +119,17 @@ func TestNumbersAreThoseThatGoReads(t *testing.T) {
 	})
 	assert.GreaterOrEqual(t, numbers, 4)
 }
+
+// What a format says, an API server does not hold a value to: it takes a list for such a string, and before 1.36 any number for
+// an int32.
+func TestNoFieldRestsOnItsFormatAlone(t *testing.T) {
+	below(t, func(path string, schema map[string]any) {
+		switch {
+		case schema["format"] == "int32":
+			assert.GreaterOrEqual(t, schema["minimum"], float64(math.MinInt32), path)
+			assert.LessOrEqual(t, schema["maximum"], float64(math.MaxInt32), path)
+		case schema["format"] != nil && schema["type"] == "string":
+			assert.Greater(t, schema["minItems"], schema["maxItems"], path)
+		}
+	})
+}
