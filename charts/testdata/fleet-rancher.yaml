@@ -569,6 +569,10 @@ spec:
       || timestamp(object.spec.acquireTime) < timestamp('2200-01-01T00:00:00Z'))
     message: spec.renewTime or spec.acquireTime is no time at which a Lease is renewed
     reason: Forbidden
+  - expression: object.metadata.?managedFields.orValue([]).all(f, !f.?time.hasValue()
+      || timestamp(f.time) < timestamp('2200-01-01T00:00:00Z'))
+    message: metadata.managedFields has a time at which no Lease is written
+    reason: Forbidden
   - expression: request.operation == 'UPDATE' && object.?spec.?strategy.orValue('')
       == oldObject.?spec.?strategy.orValue('') && object.?spec.?preferredHolder.orValue('')
       == oldObject.?spec.?preferredHolder.orValue('') && object.?spec.?leaseTransitions.orValue(0)
@@ -803,10 +807,13 @@ spec:
   failurePolicy: Fail
   matchConditions:
   - expression: request.userInfo.username != 'system:serviceaccount:cattle-fleet-system:fleet-controller'
-      && (object.?spec.?downstreamResources.orValue([]).exists(r, r.?kind.orValue('')
-      != 'ConfigMap') && (request.operation == 'CREATE' || object.?spec.?downstreamResources.orValue([])
-      != oldObject.?spec.?downstreamResources.orValue([])) || object.?spec.?helmOpOptions.?helmOpSecretName.orValue('')
-      != '' && (request.operation == 'CREATE' || object.?spec.?helmOpOptions != oldObject.?spec.?helmOpOptions
+      && ((object.?spec.?downstreamResources.orValue([]).exists(r, r.?kind.orValue('')
+      != 'ConfigMap') || object.?spec.?targets.orValue([]).exists(t, t.?downstreamResources.orValue([]).exists(r,
+      r.?kind.orValue('') != 'ConfigMap'))) && (request.operation == 'CREATE' || object.?spec.?targets
+      != oldObject.?spec.?targets || object.?spec.?targetRestrictions != oldObject.?spec.?targetRestrictions
+      || object.?spec.?downstreamResources.orValue([]) != oldObject.?spec.?downstreamResources.orValue([]))
+      || object.?spec.?helmOpOptions.?helmOpSecretName.orValue('') != '' && (request.operation
+      == 'CREATE' || object.?spec.?helmOpOptions != oldObject.?spec.?helmOpOptions
       || object.?spec.?helm != oldObject.?spec.?helm || object.?spec.?targets != oldObject.?spec.?targets))
     name: uses-secrets
   matchConstraints:
@@ -824,10 +831,10 @@ spec:
   - expression: authorizer.group('').resource('secrets').namespace(request.namespace).check('get').allowed()
     message: spec.downstreamResources or spec.helmOpOptions names Secrets, which the
       sender may not read
-    messageExpression: '''spec.downstreamResources has Secrets copied to clusters,
-      or spec.helmOpOptions.helmOpSecretName has one shown to the server of a chart,
-      and '' + request.userInfo.username + '' may not read the Secrets of namespace
-      '' + request.namespace'
+    messageExpression: '''downstreamResources of the spec or of a target has Secrets
+      copied to clusters, or spec.helmOpOptions.helmOpSecretName has one shown to
+      the server of a chart, and '' + request.userInfo.username + '' may not read
+      the Secrets of namespace '' + request.namespace'
     reason: Forbidden
 status: {}
 ---

@@ -153,6 +153,10 @@ spec:
       message: spec.renewTime or spec.acquireTime is no time at which a Lease is renewed
       reason: Forbidden
     - expression: >-
+        object.metadata.?managedFields.orValue([]).all(f, !f.?time.hasValue() || timestamp(f.time) < timestamp('2200-01-01T00:00:00Z'))
+      message: metadata.managedFields has a time at which no Lease is written
+      reason: Forbidden
+    - expression: >-
         request.operation == 'UPDATE' &&
         object.?spec.?strategy.orValue('') == oldObject.?spec.?strategy.orValue('') &&
         object.?spec.?preferredHolder.orValue('') == oldObject.?spec.?preferredHolder.orValue('') &&
@@ -353,7 +357,7 @@ spec:
   validationActions: [Deny]
 ---
 # The hub copies Secrets of a workspace to clusters, and agents show one to the server of a chart, for whoever wrote the Bundle:
-# he must be able to read them. Of a Bundle that has such a Secret already, nobody else says to which server it goes.
+# he must be able to read them. Of a Bundle that has such a Secret already, nobody else says where it goes.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -370,8 +374,11 @@ spec:
     - name: uses-secrets
       expression: >-
         request.userInfo.username != {{ squote $hub }} &&
-        (object.?spec.?downstreamResources.orValue([]).exists(r, r.?kind.orValue('') != 'ConfigMap') &&
+        ((object.?spec.?downstreamResources.orValue([]).exists(r, r.?kind.orValue('') != 'ConfigMap') ||
+        object.?spec.?targets.orValue([]).exists(t, t.?downstreamResources.orValue([]).exists(r, r.?kind.orValue('') != 'ConfigMap'))) &&
         (request.operation == 'CREATE' ||
+        object.?spec.?targets != oldObject.?spec.?targets ||
+        object.?spec.?targetRestrictions != oldObject.?spec.?targetRestrictions ||
         object.?spec.?downstreamResources.orValue([]) != oldObject.?spec.?downstreamResources.orValue([])) ||
         object.?spec.?helmOpOptions.?helmOpSecretName.orValue('') != '' &&
         (request.operation == 'CREATE' ||
@@ -381,7 +388,7 @@ spec:
   validations:
     - expression: authorizer.group('').resource('secrets').namespace(request.namespace).check('get').allowed()
       messageExpression: >-
-        'spec.downstreamResources has Secrets copied to clusters, or spec.helmOpOptions.helmOpSecretName has one shown to the server of a chart, and ' +
+        'downstreamResources of the spec or of a target has Secrets copied to clusters, or spec.helmOpOptions.helmOpSecretName has one shown to the server of a chart, and ' +
         request.userInfo.username + ' may not read the Secrets of namespace ' + request.namespace
       message: spec.downstreamResources or spec.helmOpOptions names Secrets, which the sender may not read
       reason: Forbidden

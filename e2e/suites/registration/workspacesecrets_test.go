@@ -28,15 +28,25 @@ func (b *bed) copiesNoSecret(t *testing.T) {
 	require.True(t, deniedBy("fleet-bundle-copies", err), "%v", err)
 	_, err = bundles.Create(t.Context(), bundle("own", "ConfigMap"), metav1.CreateOptions{})
 	require.NoError(t, err)
-	_, err = bundles.Patch(t.Context(), "own", "application/merge-patch+json",
-		[]byte(`{"spec":{"downstreamResources":[{"kind":"Secret","name":"x"}]}}`), metav1.PatchOptions{})
-	require.True(t, deniedBy("fleet-bundle-copies", err), "%v", err)
+	refused := func(name, spec string) {
+		_, err := bundles.Patch(t.Context(), name, "application/merge-patch+json", []byte(`{"spec":`+spec+`}`), metav1.PatchOptions{})
+		require.True(t, deniedBy("fleet-bundle-copies", err), "%s: %v", spec, err)
+	}
+	refused("own", `{"downstreamResources":[{"kind":"Secret","name":"x"}]}`)
+	refused("own", `{"targets":[{"clusterName":"a"},{"clusterName":"his","downstreamResources":[{"kind":"Secret","name":"x"}]}]}`)
+	// Programs write null for a list that they have nothing for.
+	for _, spec := range []string{`{"targets":null,"downstreamResources":null}`, `{"targets":[{"downstreamResources":null}]}`} {
+		_, err = bundles.Patch(t.Context(), "own", "application/json-patch+json", []byte(`[{"op":"add","path":"/spec","value":`+spec+`}]`), metav1.PatchOptions{})
+		require.NoError(t, err, spec)
+	}
 
 	// Who may read them does it, and others may change the rest of such a Bundle.
 	_, err = b.Hub.Dynamic.Resource(stage.Bundles).Namespace(workspace).Create(t.Context(), bundle("managed", "Secret"), metav1.CreateOptions{})
 	require.NoError(t, err)
 	_, err = bundles.Patch(t.Context(), "managed", "application/merge-patch+json", []byte(`{"spec":{"paused":true}}`), metav1.PatchOptions{})
 	require.NoError(t, err)
+	refused("managed", `{"targets":[{"clusterName":"his"}]}`)
+	refused("managed", `{"targetRestrictions":[{"clusterName":"his"}]}`)
 }
 
 // Attack 19: agents show a Secret of the hub to the server from which a Bundle has its chart.

@@ -94,6 +94,10 @@ func TestAnAgentWritesItsReportAndItsHeartbeatAlone(t *testing.T) {
 		"an acquisition that is far away": func(l *coordinationv1.Lease) {
 			l.Spec.AcquireTime = &metav1.MicroTime{Time: time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)}
 		},
+		"a write that is far away": func(l *coordinationv1.Lease) {
+			l.ManagedFields = append(l.ManagedFields, *l.ManagedFields[0].DeepCopy())
+			l.ManagedFields[0].Manager, l.ManagedFields[0].Time = "another", &metav1.Time{Time: time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)}
+		},
 		"a time that is far away": func(l *coordinationv1.Lease) {
 			l.Spec.RenewTime = &metav1.MicroTime{Time: time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)}
 		},
