@@ -129,7 +129,7 @@ func (op *operation) openBundle() error {
 	if op.bundle, err = render.Prepare(in); err != nil || op.job.helm().SkipSchemaValidation {
 		return err
 	}
-	return checkSchemas(op.ctx, op.bundle.Chart)
+	return checkValues(op.ctx, op.bundle.Chart, op.values)
 }
 
 // openRecords reads the history, and makes Helm ready for the cluster.

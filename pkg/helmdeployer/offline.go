@@ -34,6 +34,10 @@ func Render(ctx context.Context, in RenderInput) ([]*unstructured.Unstructured, 
 	}
 	d := &Deployer{cfg: Config{Namespace: in.AgentNamespace, Scope: in.Scope}}
 	op := &operation{d: d, ctx: ctx, job: in.Job, namespace: Namespace(in.Options), name: ReleaseName(in.Name, in.Options)}
+	op.values = map[string]any{}
+	if in.Options.Helm != nil && in.Options.Helm.Values != nil {
+		op.values = mergeValues(op.values, in.Options.Helm.Values.DeepCopy().Data)
+	}
 	if err := op.openBundle(); err != nil {
 		return nil, err
 	}
@@ -41,11 +45,7 @@ func Render(ctx context.Context, in RenderInput) ([]*unstructured.Unstructured, 
 	if err != nil {
 		return nil, err
 	}
-	values := map[string]any{}
-	if in.Options.Helm != nil && in.Options.Helm.Values != nil {
-		values = mergeValues(values, in.Options.Helm.Values.DeepCopy().Data)
-	}
-	rendered, err := install.RunWithContext(ctx, op.bundle.Chart, values)
+	rendered, err := install.RunWithContext(ctx, op.bundle.Chart, op.values)
 	if err != nil {
 		return nil, fmt.Errorf("rendering bundle %s: %w", in.Name, err)
 	}
@@ -73,7 +73,7 @@ func offlineInstall(op *operation, in RenderInput) (*action.Install, error) {
 	install.ReleaseName, install.Namespace = op.name, op.namespace
 	install.SkipCRDs = true
 	install.EnableDNS = false
-	install.SkipSchemaValidation = in.helm().SkipSchemaValidation
+	install.SkipSchemaValidation = true // see checkValues
 	install.PostRenderer = finish
 	install.APIVersions = in.APIVersions
 	if in.KubeVersion != "" {

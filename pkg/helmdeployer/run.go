@@ -56,7 +56,7 @@ func (op *operation) install() (*release.Release, error) {
 	install.Replace = true
 	install.TakeOwnership = helm.TakeOwnership || op.job.Agent || len(op.others) > 0
 	install.Wait, install.WaitForJobs, install.Timeout = op.waits(), helm.WaitForJobs, op.timeout()
-	install.EnableDNS, install.SkipSchemaValidation = !helm.DisableDNS, helm.SkipSchemaValidation
+	install.EnableDNS, install.SkipSchemaValidation = !helm.DisableDNS, true // see checkValues
 	// Ours are made by makeWay, also where a release is upgraded.
 	install.SkipCRDs = true
 	install.PostRenderer = op.finish()
@@ -69,7 +69,7 @@ func (op *operation) upgrade() (*release.Release, error) {
 	upgrade.Namespace, upgrade.MaxHistory = op.namespace, op.maxHistory()
 	upgrade.ResetValues, upgrade.TakeOwnership = true, true
 	upgrade.Wait, upgrade.WaitForJobs, upgrade.Timeout = op.waits(), helm.WaitForJobs, op.timeout()
-	upgrade.EnableDNS, upgrade.SkipSchemaValidation = !helm.DisableDNS, helm.SkipSchemaValidation
+	upgrade.EnableDNS, upgrade.SkipSchemaValidation = !helm.DisableDNS, true // see checkValues
 	upgrade.PostRenderer = op.finish()
 	return upgrade.RunWithContext(context.Background(), op.name, op.bundle.Chart, op.values)
 }

@@ -3,86 +3,145 @@ package helmdeployer
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"net/url"
+	"slices"
+	"strings"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	helmchart "helm.sh/helm/v3/pkg/chart"
+	"helm.sh/helm/v3/pkg/chartutil"
 
+	"github.com/rancher/fleet/pkg/helmdeployer/cluster"
 	"github.com/rancher/fleet/pkg/helmdeployer/fetch"
 )
 
-// ownSchema is where Helm puts the schema of a chart, and by what it reads all references in it.
-const ownSchema = "file:///values.schema.json"
+const (
+	// ownSchema is the address that the references in a chart's schema are relative to, as in Helm.
+	ownSchema = "file:///values.schema.json"
+	// maxReferences and maxReferenced bound the documents that the schemas of one chart have fetched: in number, and in bytes.
+	maxReferences, maxReferenced = 128, 16 << 20
+)
 
-// checkSchemas refuses charts whose schemas of values lead where no bundle has to look. For a reference Helm reads any file of the
-// machine, such as the agent's own token, and dials any address, such as that of a cloud's metadata.
-func checkSchemas(ctx context.Context, c *helmchart.Chart) error {
+// checkValues holds values to the schemas of a chart and of the charts in it that are switched on. Helm is never left to do
+// that: for a reference it reads any file of the machine, such as the agent's own token, and dials any address, such as that of a
+// cloud's metadata.
+func checkValues(ctx context.Context, c *helmchart.Chart, values map[string]any) error {
+	if !hasSchema(c) {
+		return nil
+	}
+	c = scratchCopy(c)
+	if err := chartutil.ProcessDependenciesWithMerge(c, values); err != nil {
+		return fmt.Errorf("dependencies of chart %.120q: %w", c.Name(), err)
+	}
+	effective, err := chartutil.CoalesceValues(c, values)
+	if err != nil {
+		return fmt.Errorf("values of chart %.120q: %w", c.Name(), err)
+	}
+	return (&references{ctx: ctx, fetched: map[string]any{}}).checkTree(c, effective)
+}
+
+func hasSchema(c *helmchart.Chart) bool {
+	return c.Schema != nil || slices.ContainsFunc(c.Dependencies(), hasSchema)
+}
+
+// scratchCopy has its own of all that Helm changes when it works out dependencies, which can be done to a chart only once.
+func scratchCopy(c *helmchart.Chart) *helmchart.Chart {
+	metadata := *c.Metadata
+	metadata.Dependencies = slices.Clone(metadata.Dependencies)
+	for i, declared := range metadata.Dependencies {
+		metadata.Dependencies[i] = new(*declared)
+	}
+	out := &helmchart.Chart{Metadata: &metadata, Values: c.Values, Schema: c.Schema}
+	for _, inner := range c.Dependencies() {
+		out.AddDependency(scratchCopy(inner))
+	}
+	return out
+}
+
+// references loads what the schemas of one chart refer to, each document once.
+type references struct {
+	ctx     context.Context
+	fetched map[string]any
+	size    int
+}
+
+func (r *references) checkTree(c *helmchart.Chart, values map[string]any) error {
 	if c.Schema != nil {
-		if err := checkSchema(ctx, c.Schema); err != nil {
+		if err := r.check(c.Schema, values); err != nil {
 			return fmt.Errorf("values.schema.json of chart %.120q: %w", c.Name(), err)
 		}
 	}
-	for _, dependency := range c.Dependencies() {
-		if err := checkSchemas(ctx, dependency); err != nil {
-			return err
+	for _, inner := range c.Dependencies() {
+		if its, ok := values[inner.Name()].(map[string]any); ok {
+			if err := r.checkTree(inner, its); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
 }
 
-// checkSchema follows all references. What else is wrong with a schema is left to Helm, which names it.
-func checkSchema(ctx context.Context, raw []byte) error {
-	schema, err := jsonschema.UnmarshalJSON(bytes.NewReader(raw))
+func (r *references) check(raw []byte, values map[string]any) (err error) {
+	defer func() {
+		if why := recover(); why != nil { // the library panics at some schemas that are none
+			err = fmt.Errorf("it is no schema: %v", why)
+		}
+	}()
+	document, err := jsonschema.UnmarshalJSON(bytes.NewReader(raw))
 	if err != nil {
-		return nil
+		return fmt.Errorf("it is no JSON: %w", err)
 	}
-	references := &references{ctx: ctx}
 	compiler := jsonschema.NewCompiler()
-	compiler.UseLoader(references)
-	if err := compiler.AddResource(ownSchema, schema); err != nil {
-		return nil
+	compiler.UseLoader(r)
+	if err := compiler.AddResource(ownSchema, document); err != nil {
+		return err
 	}
-	compile(compiler)
-	return references.refused
-}
-
-// compile ignores what the library makes of schemas that are none, panics included: so does Helm.
-func compile(compiler *jsonschema.Compiler) {
-	defer func() { _ = recover() }()
-	_, _ = compiler.Compile(ownSchema)
-}
-
-// references loads what schemas refer to.
-type references struct {
-	ctx     context.Context
-	refused error
+	schema, err := compiler.Compile(ownSchema)
+	if err != nil {
+		return err
+	}
+	if err := schema.Validate(values); err != nil {
+		_, findings, _ := strings.Cut(err.Error(), "\n") // the first line names ownSchema
+		return fmt.Errorf("the values do not meet it (correct them, or set helm.skipSchemaValidation):\n%s", findings)
+	}
+	return nil
 }
 
 // Load is called for each document but the schema itself and the standards' own.
 func (r *references) Load(address string) (any, error) {
-	document, err := r.load(address)
-	if err != nil && r.refused == nil {
-		r.refused = err
-	}
-	return document, err
-}
-
-func (r *references) load(address string) (any, error) {
 	at, err := url.Parse(address)
 	if err != nil {
-		return nil, fmt.Errorf("its reference %.120q cannot be read", address)
+		return nil, errors.New("this is no address")
 	}
 	switch at.Scheme {
 	case "urn": // to Helm they say nothing
 		return true, nil
 	case "http", "https":
-		data, err := fetch.Document(r.ctx, address)
-		if err != nil {
-			return nil, fmt.Errorf("its reference: %w", err)
-		}
-		return jsonschema.UnmarshalJSON(bytes.NewReader(data))
+		return r.fetch(address)
 	default:
-		return nil, fmt.Errorf("its reference %.120q leads to a file outside of the chart, which is not read: put what it refers to into the schema itself", address)
+		return nil, errors.New("files outside of the schema are not read: put what it refers to into the schema itself")
 	}
+}
+
+func (r *references) fetch(address string) (any, error) {
+	if document, ok := r.fetched[address]; ok {
+		return document, nil
+	}
+	if len(r.fetched) >= maxReferences || r.size >= maxReferenced {
+		return nil, fmt.Errorf("the chart refers to more than %d documents or %d MiB: set helm.skipSchemaValidation", maxReferences, maxReferenced>>20)
+	}
+	ended := cluster.Waiting(r.ctx)
+	data, err := fetch.Document(r.ctx, address)
+	ended()
+	if err != nil {
+		return nil, err
+	}
+	document, err := jsonschema.UnmarshalJSON(bytes.NewReader(data))
+	if err != nil {
+		return nil, err
+	}
+	r.fetched[address], r.size = document, r.size+len(data)
+	return document, nil
 }
