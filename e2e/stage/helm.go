@@ -1,9 +1,11 @@
 package stage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 
 	"helm.sh/helm/v3/pkg/action"
@@ -22,8 +24,13 @@ func (s *Stage) Install(ctx context.Context, cluster *Cluster, chart, release, n
 	return awaitServed(ctx, cluster)
 }
 
+// charts is the folder of the charts: the repository's, unless scripts/mutate names a copy that lacks a defence.
+func (s *Stage) charts() string {
+	return cmp.Or(os.Getenv("FLEET_TEST_CHARTS"), filepath.Join(s.Root, "charts"))
+}
+
 func (s *Stage) install(ctx context.Context, cluster *Cluster, chart, release, namespace string, values map[string]any) error {
-	loaded, err := loader.Load(filepath.Join(s.Root, "charts", chart))
+	loaded, err := loader.Load(filepath.Join(s.charts(), chart))
 	if err != nil {
 		return fmt.Errorf("chart %s: %w", chart, err)
 	}

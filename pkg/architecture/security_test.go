@@ -15,13 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const (
-	// attacks is how many attacks docs/security.md numbers.
-	attacks = 21
-	// ofIdentities are those of them that each need a test on a real API server, and a defence that can be taken out: the
-	// attacks with a registration token, and with the identity of an agent.
-	ofIdentities = 17
-)
+// attacks is how many attacks docs/security.md numbers.
+const attacks = 21
 
 // withoutTest are the advisories of which nothing can be tested here, with the reason that the page gives.
 var withoutTest = map[string]string{
@@ -87,9 +82,9 @@ func TestEveryAdvisoryHasATestOrAReason(t *testing.T) {
 	}
 }
 
-// The attacks on identities are each tried on a real API server, by a test that says so and that the page names; and each
+// The attacks are each tried on a real API server, by a test that says so and that the page names; and each
 // has a defence that is taken out to see that a test notices.
-func TestAttacksOnIdentitiesAreTriedInTheLabAndTheirDefencesTakenOut(t *testing.T) {
+func TestAttacksAreTriedInTheLabAndTheirDefencesTakenOut(t *testing.T) {
 	tried := triedInTheLab(t)
 	defences, err := os.ReadFile(filepath.Join(root, "tools", "mutate", "defences.yaml"))
 	require.NoError(t, err)
@@ -100,7 +95,7 @@ func TestAttacksOnIdentitiesAreTriedInTheLabAndTheirDefencesTakenOut(t *testing.
 		}
 	}
 	rows := section(t, securityPage(t), "Attacks")
-	for n := 1; n <= ofIdentities; n++ {
+	for n := 1; n <= attacks; n++ {
 		named := namedTests([]byte(rows[n-1][3]))
 		assert.True(t, slices.ContainsFunc(tried[n], func(test string) bool { return slices.Contains(named, test) }),
 			"attack %d: its row names no test of e2e/suites with the number in its comment; those with it are %v", n, tried[n])

@@ -23,6 +23,10 @@ type defence struct {
 	Package string `json:"package,omitempty"`
 	// Run bounds which of them run.
 	Run string `json:"run,omitempty"`
+	// Suite, of e2e/suites, has the tests of a defence that stands in a chart: only an API server shows what that does.
+	Suite string `json:"suite,omitempty"`
+	// Says is part of what the test says when it fails. A suite also fails where its control plane does not come up.
+	Says string `json:"says,omitempty"`
 }
 
 func (d defence) String() string {
@@ -30,6 +34,9 @@ func (d defence) String() string {
 }
 
 func (d defence) tests() string {
+	if d.Suite != "" {
+		return "./suites/" + d.Suite
+	}
 	if d.Package != "" {
 		return d.Package
 	}
@@ -44,6 +51,10 @@ func (d defence) check() error {
 		return fmt.Errorf("%q: file and find are needed", d.Name)
 	case d.Find == d.Replace:
 		return fmt.Errorf("%q: find and replace are the same", d.Name)
+	case strings.HasPrefix(d.File, "charts/") != (d.Suite != ""):
+		return fmt.Errorf("%q: a file of a chart needs a suite, and no other file takes one", d.Name)
+	case d.Suite != "" && (d.Run == "" || d.Says == ""):
+		return fmt.Errorf("%q: a suite needs run and says", d.Name)
 	case len(d.Attacks) == 0:
 		return fmt.Errorf("%q: it names no attack", d.Name)
 	}

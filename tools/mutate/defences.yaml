@@ -463,5 +463,96 @@
 - name: the schema of a chart's values leads to no file
   attacks: [19]
   file: pkg/helmdeployer/schema.go
-  find: 'return references.refused'
-  replace: 'return nil'
+  find: 'compiler.UseLoader(r)'
+  replace: ''
+  run: '^TestASchemaReadsNoFile$'
+
+- name: Helm follows no reference of a schema by itself
+  attacks: [18, 19]
+  file: pkg/helmdeployer/run.go
+  find: 'upgrade.SkipSchemaValidation = !helm.DisableDNS, true'
+  replace: 'upgrade.SkipSchemaValidation = !helm.DisableDNS, false'
+  run: '^TestHelmItselfFollowsNoReference$'
+
+# What stands in the charts: scripts/mutate -charts.
+
+- name: a request names its sender's token
+  attacks: [3, 4]
+  file: charts/fleet/templates/policies.yaml
+  find: "variables.token == '' ||"
+  replace: "request.dryRun != true ||"
+  suite: registration
+  run: '^TestARequestThatNamesAnothersTokenIsRefused$'
+  says: Should be true
+
+- name: an agent writes status.agent alone
+  attacks: [14]
+  file: charts/fleet/templates/policies.yaml
+  find: 'policyName: fleet-agent-status'
+  replace: 'policyName: none'
+  suite: registration
+  run: '^TestAnAgentWritesItsReportAndItsHeartbeatAlone$'
+  says: Should be true
+
+- name: an agent renews its Lease and does no more to it
+  attacks: [14, 15]
+  file: charts/fleet/templates/policies.yaml
+  find: 'policyName: fleet-agent-lease'
+  replace: 'policyName: none'
+  suite: registration
+  run: '^TestAnAgentWritesItsReportAndItsHeartbeatAlone$'
+  says: Should be true
+
+- name: the hub has no tokens of others' accounts made
+  attacks: [17]
+  file: charts/fleet/templates/policies.yaml
+  find: 'policyName: fleet-controller-tokens'
+  replace: 'policyName: none'
+  suite: registration
+  run: '^TestTheHubMakesNoTokensOfOthersAccounts$'
+  says: Should be true
+
+- name: nobody borrows a kubeconfig by a Cluster
+  attacks: [19]
+  file: charts/fleet/templates/policies.yaml
+  find: 'policyName: fleet-cluster-kubeconfig'
+  replace: 'policyName: none'
+  suite: registration
+  run: '^TestNobodyBorrowsAKubeconfigThatHeMayNotRead$'
+  says: Should be true
+
+- name: what binds a Cluster to a key is written by those who decide
+  attacks: [4]
+  file: charts/fleet/templates/policies.yaml
+  find: 'policyName: fleet-cluster-annotations'
+  replace: 'policyName: none'
+  suite: registration
+  run: '^TestNobodyWritesWhatTheHubKeepsOnAClusterWhoMayNotDecide$'
+  says: Should be true
+
+- name: nobody opens other workspaces by a mapping
+  attacks: [19]
+  file: charts/fleet/templates/policies.yaml
+  find: 'policyName: fleet-bundle-mapping'
+  replace: 'policyName: none'
+  suite: registration
+  run: '^TestNobodyOpensTheClustersOfOtherWorkspaces$'
+  says: Should be true
+
+- name: the mark of a cluster's namespace is the hub's
+  attacks: [20]
+  file: charts/fleet/templates/policies.yaml
+  find: 'policyName: fleet-cluster-namespace'
+  replace: 'policyName: none'
+  suite: registration
+  run: '^TestNobodyWaitsInTheNamespaceOfACluster$'
+  says: Should be true
+
+- name: nobody has Secrets copied that he may not read
+  attacks: [19]
+  file: charts/fleet/templates/policies.yaml
+  find: 'policyName: fleet-bundle-copies'
+  replace: 'policyName: none'
+  suite: registration
+  run: '^TestNobodyHasSecretsCopiedThatHeMayNotRead$'
+  says: Should be true

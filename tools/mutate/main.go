@@ -1,8 +1,8 @@
 // Command mutate shows that the tests guard what they claim to: it takes one defence after another out of the source and
 // expects a test to fail. The source itself stays as it is; the compiler is given the changed file in its place (go test
-// -overlay).
+// -overlay), and a suite a changed copy of the charts.
 //
-//	scripts/mutate [-only REGEXP] [-list]
+//	scripts/mutate [-charts] [-only REGEXP] [-list]
 //
 // The defences are in defences.yaml, beside this file. It exits with 1 where a defence can go and no test notices, or where
 // a defence is no longer where the list says.
@@ -23,14 +23,15 @@ var listed []byte
 func main() {
 	only := flag.String("only", "", "take out only defences whose name matches this regular expression")
 	list := flag.Bool("list", false, "list the defences and do nothing")
+	charts := flag.Bool("charts", false, "take out the defences of the charts, on real control planes, in place of those of the code")
 	flag.Parse()
-	if err := run(*only, *list); err != nil {
+	if err := run(*only, *charts, *list); err != nil {
 		fmt.Fprintln(os.Stderr, "mutate:", err)
 		os.Exit(1)
 	}
 }
 
-func run(only string, list bool) error {
+func run(only string, charts, list bool) error {
 	chosen, err := regexp.Compile(only)
 	if err != nil {
 		return fmt.Errorf("-only: %w", err)
@@ -41,7 +42,7 @@ func run(only string, list bool) error {
 	}
 	bad, done := 0, 0
 	for _, d := range defences {
-		if !chosen.MatchString(d.Name) {
+		if !chosen.MatchString(d.Name) || charts != (d.Suite != "") {
 			continue
 		}
 		done++

@@ -41,10 +41,11 @@ func TestWhatDoesNotCountAsNoticed(t *testing.T) {
 		change func(*defence)
 		says   string
 	}{
-		"no test guards it":        {sum(t, `if !Allowed("friend") { t.Error("out") }`), func(*defence) {}, "no test noticed"},
-		"it does not compile":      {guarded, func(d *defence) { d.Replace = "nothing" }, "did not run"},
-		"it is not there any more": {guarded, func(d *defence) { d.Find = "gone" }, "0 times"},
-		"its file is gone":         {guarded, func(d *defence) { d.File = "gone.go" }, "no such file"},
+		"no test guards it":           {sum(t, `if !Allowed("friend") { t.Error("out") }`), func(*defence) {}, "no test noticed"},
+		"it does not compile":         {guarded, func(d *defence) { d.Replace = "nothing" }, "did not run"},
+		"it is not there any more":    {guarded, func(d *defence) { d.Find = "gone" }, "0 times"},
+		"it fails for another reason": {guarded, func(d *defence) { d.Says = "a stranger" }, "without saying"},
+		"its file is gone":            {guarded, func(d *defence) { d.File = "gone.go" }, "no such file"},
 	} {
 		d := friend()
 		test.change(&d)
@@ -81,6 +82,8 @@ func TestBadListsAreRefused(t *testing.T) {
 		"- attacks: [1]\n  file: f\n  find: x\n":                                             "no name",
 		"- name: a\n  file: f\n  find: x\n":                                                  "no attack",
 		"- name: a\n  attacks: [1]\n  find: x\n":                                             "are needed",
+		"- name: a\n  attacks: [1]\n  file: charts/f\n  find: x\n":                           "needs a suite",
+		"- name: a\n  file: charts/f\n  find: x\n  suite: s\n":                               "needs run and says",
 		"- name: a\n  attack: 1\n":                                                           "unknown field",
 		strings.Repeat("- name: a\n  attacks: [1]\n  file: f\n  find: x\n  replace: y\n", 2): "twice",
 	} {

@@ -21,19 +21,45 @@ func try(root string, d defence) (verdict string, ok bool) {
 		return err.Error(), false
 	}
 	defer os.RemoveAll(folder)
-	overlay, err := write(root, folder, d)
+	cmd, err := testsWithout(root, folder, d)
 	if err != nil {
 		return err.Error(), false
 	}
-	// The first failure says enough, and vet has seen the source as it is.
-	args := []string{"test", "-count=1", "-failfast", "-vet=off", "-overlay", overlay}
-	if d.Run != "" {
-		args = append(args, "-run", d.Run)
-	}
-	cmd := exec.Command("go", append(args, d.tests())...)
-	cmd.Dir = root
 	out, err := cmd.CombinedOutput()
+	if err != nil && !bytes.Contains(out, []byte(d.Says)) {
+		return fmt.Sprintf("the tests failed without saying %q: %s", d.Says, lastLines(out, 5)), false
+	}
 	return judge(out, err)
+}
+
+// testsWithout is the command that runs the tests without the defence. What stands in for the source is put into folder.
+func testsWithout(root, folder string, d defence) (*exec.Cmd, error) {
+	original, err := filepath.Abs(filepath.Join(root, d.File))
+	if err != nil {
+		return nil, err
+	}
+	text, err := os.ReadFile(original)
+	if err != nil {
+		return nil, err
+	}
+	mutated, err := d.mutate(string(text))
+	if err != nil {
+		return nil, err
+	}
+	// The first failure says enough, and vet has seen the source as it is.
+	cmd := exec.Command("go", "test", d.tests(), "-count=1", "-failfast", "-vet=off", "-run="+d.Run)
+	if d.Suite == "" {
+		overlay, err := writeOverlay(folder, original, mutated)
+		cmd.Dir, cmd.Args = root, append(cmd.Args, "-overlay", overlay)
+		return cmd, err
+	}
+	charts := filepath.Join(folder, "charts")
+	if err := os.CopyFS(charts, os.DirFS(filepath.Join(root, "charts"))); err != nil {
+		return nil, err
+	}
+	cmd.Dir = filepath.Join(root, "e2e")
+	cmd.Env = append(cmd.Environ(), "FLEET_TEST_CHARTS="+charts)
+	return cmd, os.WriteFile(filepath.Join(folder, d.File), []byte(mutated), 0o600)
 }
 
 // judge tells a test that failed from a source that does not compile.
@@ -55,21 +81,9 @@ func lastLines(out []byte, n int) []byte {
 	return bytes.Join(lines[max(0, len(lines)-n):], []byte(" | "))
 }
 
-// write puts the changed file into a folder, with the list of what stands in for what.
-func write(root, folder string, d defence) (overlay string, err error) {
-	original, err := filepath.Abs(filepath.Join(root, d.File))
-	if err != nil {
-		return "", err
-	}
-	text, err := os.ReadFile(original)
-	if err != nil {
-		return "", err
-	}
-	mutated, err := d.mutate(string(text))
-	if err != nil {
-		return "", err
-	}
-	changed := filepath.Join(folder, filepath.Base(d.File))
+// writeOverlay puts the changed file into a folder, with the list of what stands in for what.
+func writeOverlay(folder, original, mutated string) (overlay string, err error) {
+	changed := filepath.Join(folder, filepath.Base(original))
 	if err := os.WriteFile(changed, []byte(mutated), 0o600); err != nil {
 		return "", err
 	}

@@ -17,14 +17,20 @@ import (
 	"github.com/rancher/fleet/pkg/names"
 )
 
+// systemRoots is the environment of a process whose system trusts one CA.
+func systemRoots(t *testing.T, ca []byte) []string {
+	t.Helper()
+	roots := filepath.Join(t.TempDir(), "roots.pem")
+	require.NoError(t, os.WriteFile(roots, ca, 0o600))
+	return []string{"SSL_CERT_FILE=" + roots, "SSL_CERT_DIR=" + t.TempDir()}
+}
+
 // T07: a hub is installed without a CA, its agents trust the system's roots; the CA comes later. Who takes it from the
 // configuration gets it, once; who has one of its own is left alone.
 func TestACAThatIsConfiguredLaterReachesExactlyTheClustersThatUseIt(t *testing.T) {
 	b := ofTheBed(t)
 	b.configured(t, map[string]any{"agentTLSMode": "system-store", "apiServerCA": ""})
-	roots := filepath.Join(t.TempDir(), "roots.pem")
-	require.NoError(t, os.WriteFile(roots, b.front.CA(), 0o600))
-	system := []string{"SSL_CERT_FILE=" + roots, "SSL_CERT_DIR=" + t.TempDir()}
+	system := systemRoots(t, b.front.CA())
 
 	own := b.manage(t, "own", map[string][]byte{"apiServerURL": []byte(b.front.URL()), "apiServerCA": b.front.CA()})
 	one, two := b.manage(t, "one", nil), b.manage(t, "two", nil)

@@ -95,3 +95,14 @@ func TestACAOfAClustersSecretReplacesTheConfiguredOne(t *testing.T) {
 	}
 	require.NotZero(t, own.Counts().Where(count.By("fleet-agent"), count.Leases).Total(), "heartbeats by the cluster's own way")
 }
+
+// Attack 18: somebody has taken over the hub's address, with a certificate of a CA that the agent's system trusts.
+func TestAStrictAgentSaysNothingToWhomOnlyItsSystemTrusts(t *testing.T) {
+	b := ofTheBed(t)
+	t.Parallel()
+	impostor := shim.Run(t, b.HubURL, b.HubCA)
+	c := b.manage(t, "misled", map[string][]byte{"apiServerURL": []byte(impostor.URL())})
+	c.start(t, systemRoots(t, impostor.CA())...)
+	c.says(t, "HubUnreachable", impostor.URL(), unknownAuthority)
+	require.Zero(t, impostor.Counts().Total(), "each request would have had the agent's token")
+}
