@@ -4,8 +4,9 @@
 ARG GO=1.26
 FROM --platform=$BUILDPLATFORM golang:${GO} AS build
 ARG VERSION=dev
-ARG TARGETOS=linux
-ARG TARGETARCH=amd64
+# Without defaults, which would take the place of the platform that is asked for.
+ARG TARGETOS
+ARG TARGETARCH
 WORKDIR /src
 COPY go.mod go.sum ./
 COPY pkg/apis/go.mod pkg/apis/go.sum pkg/apis/
