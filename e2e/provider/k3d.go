@@ -59,6 +59,7 @@ func (k3dProvider) Cluster(name string, nodes int) Cluster {
 	// What k3s brings along by default is of no use here, and takes memory.
 	args := []string{
 		"--network", k3dNetwork, "--wait", "--timeout", "5m", "--no-lb",
+		"--kubeconfig-update-default=false", "--kubeconfig-switch-context=false", // that file is the user's
 		"--k3s-arg", "--disable=traefik,servicelb,metrics-server,local-storage@server:*",
 	}
 	if nodes > 1 {
