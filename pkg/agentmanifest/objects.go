@@ -26,10 +26,17 @@ func Objects(o Options) ([]runtime.Object, error) {
 		clusterRole(o.Namespace),
 		clusterRoleBinding(o.Namespace),
 		serviceAccount(o.Namespace, names.AgentAccount),
-		withoutToken(serviceAccount(o.Namespace, defaultAccount)),
+		kept(withoutToken(serviceAccount(o.Namespace, defaultAccount))),
 		deployment(o, Generation(o)),
 		networkPolicy(o.Namespace),
 	}, nil
+}
+
+// kept outlives its release. Kubernetes makes the default account again at once, and helm uninstall --wait would wait in vain
+// for it to be gone.
+func kept(account *corev1.ServiceAccount) *corev1.ServiceAccount {
+	metav1.SetMetaDataAnnotation(&account.ObjectMeta, "helm.sh/resource-policy", "keep")
+	return account
 }
 
 func clusterRole(namespace string) *rbacv1.ClusterRole {

@@ -9,5 +9,7 @@ kind: ServiceAccount
 metadata:
   name: default
   namespace: {{ .Release.Namespace }}
+  annotations:
+    helm.sh/resource-policy: keep
 automountServiceAccountToken: false
 {{- end }}

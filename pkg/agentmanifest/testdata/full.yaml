@@ -62,6 +62,8 @@ apiVersion: v1
 automountServiceAccountToken: false
 kind: ServiceAccount
 metadata:
+  annotations:
+    helm.sh/resource-policy: keep
   name: default
   namespace: cattle-fleet-local-system
 

@@ -40,6 +40,8 @@ apiVersion: v1
 automountServiceAccountToken: false
 kind: ServiceAccount
 metadata:
+  annotations:
+    helm.sh/resource-policy: keep
   name: default
   namespace: cattle-fleet-system
 
