@@ -93,6 +93,7 @@ func asRancher(t *testing.T, name string, values map[string]any) []string {
 	return []string{
 		"upgrade", "--install", name, chart(t, name), "--namespace", stage.SystemNamespace, "--create-namespace",
 		"--history-max=5", "--reset-values", "--timeout=300s", "--wait", "--take-ownership", "--values", valuesFile(t, values),
+		"--version=0.0.0", "--labels=catalog.cattle.io/cluster-repo-name=rancher-charts",
 	}
 }
 

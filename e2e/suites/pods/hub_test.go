@@ -86,9 +86,14 @@ func TestOptionsOfTheHubAreInItsPodsAndTheOtherTakesOver(t *testing.T) {
 	}
 	assert.NotEqual(t, pods[0].Spec.NodeName, pods[1].Spec.NodeName)
 
-	budget, err := b.hub.Kube.PolicyV1().PodDisruptionBudgets(stage.SystemNamespace).Get(t.Context(), names.ControllerDeployment, metav1.GetOptions{})
-	require.NoError(t, err)
-	assert.EqualValues(t, 2, budget.Status.ExpectedPods)
+	budgets := b.hub.Kube.PolicyV1().PodDisruptionBudgets(stage.SystemNamespace)
+	await(t, "a budget of disruptions that counts both", func(ctx context.Context) (bool, string, error) {
+		budget, err := budgets.Get(ctx, names.ControllerDeployment, metav1.GetOptions{})
+		if err != nil {
+			return false, "", err
+		}
+		return budget.Status.ExpectedPods == 2, budget.Status.String(), nil
+	})
 
 	leader := b.leading(t, pods)
 	began, none := time.Now(), int64(0)
@@ -101,7 +106,7 @@ func TestOptionsOfTheHubAreInItsPodsAndTheOtherTakesOver(t *testing.T) {
 	b.install(t, before)
 	again := b.hubs(t, 1)
 	assert.NotContains(t, again[0].Labels, "team")
-	_, err = b.hub.Kube.PolicyV1().PodDisruptionBudgets(stage.SystemNamespace).Get(t.Context(), names.ControllerDeployment, metav1.GetOptions{})
+	_, err := budgets.Get(t.Context(), names.ControllerDeployment, metav1.GetOptions{})
 	assert.True(t, apierrors.IsNotFound(err), "%v", err)
 	for _, c := range b.clusters() {
 		c.connected(t)

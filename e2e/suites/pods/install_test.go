@@ -25,6 +25,9 @@ const (
 	agentPods      = "app=fleet-agent"
 )
 
+// onControlPlanes are the tolerations that Rancher adds to the values of both charts.
+var onControlPlanes = []any{map[string]any{"key": "node-role.kubernetes.io/control-plane", "operator": "Exists", "effect": "NoSchedule"}}
+
 // raise installs everything, as Rancher does first and a person goes on, and tells how long it took.
 func raise(t *testing.T) *bed {
 	t.Helper()
@@ -35,7 +38,7 @@ func raise(t *testing.T) *bed {
 	}
 	began := time.Now()
 	definitionsOfRancher(t, b.hub)
-	b.hub.helm(t, asRancher(t, "fleet-crd", nil)...)
+	b.hub.helm(t, asRancher(t, "fleet-crd", map[string]any{"tolerations": onControlPlanes})...)
 	t.Logf("took: %s to the definitions", since(began))
 	// At first Rancher knows no address, and registers no cluster itself.
 	b.install(t, map[string]any{
@@ -45,7 +48,7 @@ func raise(t *testing.T) *bed {
 		"gitops":      map[string]any{"enabled": true},
 		"image":       map[string]any{"tag": oldVersion},
 		"agentImage":  map[string]any{"tag": oldVersion},
-		"tolerations": []any{map[string]any{"key": "node-role.kubernetes.io/control-plane", "operator": "Exists", "effect": "NoSchedule"}},
+		"tolerations": onControlPlanes,
 	})
 	t.Logf("took: %s to a hub without an address that is Ready", since(began))
 	b.install(t, b.with(map[string]any{

@@ -3,12 +3,14 @@ package pods_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
@@ -41,7 +43,9 @@ func (b *bed) deliver(t *testing.T) {
 	bundle.Spec.TargetNamespace = workloadNamespace
 	bundle.Spec.Resources = []fleet.BundleResource{{Name: "workload.yaml", Content: string(content)}}
 	bundle.Spec.Targets = []fleet.BundleTarget{{ClusterSelector: &metav1.LabelSelector{}}}
-	require.NoError(t, stage.Create(t.Context(), b.hub.Cluster, stage.Bundles, "Bundle", stage.Workspace, bundle))
+	if err := stage.Create(t.Context(), b.hub.Cluster, stage.Bundles, "Bundle", stage.Workspace, bundle); !apierrors.IsAlreadyExists(err) {
+		require.NoError(t, err)
+	}
 	b.awaitBundle(t, "workload", "Ready on both clusters", func(bundle *fleet.Bundle) bool {
 		return bundle.Status.Summary.Ready == 2 && stage.IsTrue(bundle.Status.Conditions, "Ready")
 	})
@@ -94,13 +98,35 @@ func (b *bed) to(t *testing.T, version string) {
 	}
 }
 
+// inWavesTo brings agents to a version one at a time: no pod is made before the one before it runs.
+func (b *bed) inWavesTo(t *testing.T, version string) {
+	t.Helper()
+	b.values = b.with(map[string]any{"agentUpgrade": map[string]any{"maxUnavailable": 1, "soak": "0s"}})
+	b.to(t, version)
+	var pods []corev1.Pod
+	for _, c := range b.clusters() {
+		pods = append(pods, c.now(t).pod)
+	}
+	slices.SortFunc(pods, func(a, b corev1.Pod) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
+	for i, next := range pods[1:] {
+		started := pods[i].Status.ContainerStatuses[0].State.Running.StartedAt
+		assert.False(t, next.CreationTimestamp.Before(&started), "%s was made at %s, and %s ran from %s", next.Name, next.CreationTimestamp, pods[i].Name, started)
+	}
+}
+
 // From one version to the next and back, with workloads that run: they are not touched, and no cluster registers again.
 func TestAnUpgradeAndADowngradeDisturbNoWorkload(t *testing.T) {
 	b := theBed(t)
 	b.deliver(t)
 	before := b.identities(t)
+	allAtOnce := b.values
 	for _, version := range []string{newVersion, oldVersion} {
-		b.to(t, version)
+		b.values = allAtOnce
+		if version == newVersion {
+			b.inWavesTo(t, version)
+		} else {
+			b.to(t, version)
+		}
 		b.awaitBundle(t, "workload", "Ready with "+version, func(bundle *fleet.Bundle) bool { return bundle.Status.Summary.Ready == 2 })
 		assert.Equal(t, before, b.identities(t), version)
 		for _, c := range b.clusters() {

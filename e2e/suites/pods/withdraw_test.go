@@ -15,12 +15,16 @@ import (
 )
 
 // An agent that joined by its chart belongs to two releases, the chart's and the one that its bundle made. Both can be
-// uninstalled, in the order that people choose, and what bundles deployed stays. The file's name puts it and the next last.
+// uninstalled, and what bundles deployed stays. The file's name puts it and the next last.
 func TestAnAgentOfTwoReleasesIsUninstalledAndTheHubAfterIt(t *testing.T) {
 	b := theBed(t)
 	c := b.joined()
 	c.connected(t)
+	b.deliver(t)
+	workload := c.at.onlyPod(t, workloadNamespace, workloadPods)
 	b.remove(t, c)
+	assert.Empty(t, c.at.helm(t, "list", "--all", "--short", "--namespace", c.agents))
+	assert.Equal(t, workload.UID, c.at.onlyPod(t, workloadNamespace, workloadPods).UID)
 
 	// As Rancher does it: all releases but those whose name ends in crd.
 	b.hub.helm(t, "uninstall", "fleet", "--namespace", stage.SystemNamespace, "--wait", "--timeout=300s")
@@ -57,6 +61,7 @@ func (b *bed) remove(t *testing.T, c *cluster) {
 		pods, err := c.at.pods(ctx, c.agents, agentPods)
 		return len(pods) == 0, describe(pods), err
 	})
+	c.at.helm(t, "uninstall", names.AgentBundle(c.name), "--namespace", c.agents, "--wait", "--timeout=300s")
 }
 
 // A cluster that was removed, with its agent, comes back with a new token, whose values helm is given as a file.
