@@ -24,7 +24,7 @@ func fingerprint(f facts, tokenVersion string) string {
 		c.UID, c.Generation, c.Labels[names.ClusterManagementLabel], c.Annotations[names.ImportAnnotation],
 		c.Status.Namespace, deployed, c.Status.AgentConfigChanged, c.Status.APIServerURL, c.Status.APIServerCAHash, c.Status.AgentTLSMode,
 		c.Status.GarbageCollectionInterval, c.Status.Agent.Namespace,
-		conditionsOf(c), secret, tokenVersion, f.accountLives, f.optionsError,
+		conditionsOf(c), secret, tokenVersion, f.accountLives, f.optionsError, f.pullSecrets, hasLeftovers(f),
 		agentmanifest.Generation(f.options), f.config.APIServerURL, caHash(f.config.APIServerCA), f.config.AgentTLSMode,
 		f.config.GarbageCollectionInterval.Duration, f.config.Bootstrap.Namespace, f.config.Bootstrap.LocalAgentDisabled,
 	)

@@ -57,6 +57,18 @@ func TestTheFingerprintCoversWhatADecisionRestsOn(t *testing.T) {
 	assert.Equal(t, want, fingerprint(base(), "t"))
 }
 
+// A10, A16: nothing else changes with these two.
+func TestAPullSecretAndTheFirstReportBesideAnOlderAgentChangeTheFingerprint(t *testing.T) {
+	f := factsOf(cluster(imported))
+	f.record.Older, f.cluster.Status.Agent.Generation = true, ""
+	before := fingerprint(f, "t")
+	f.cluster.Status.Agent.Generation = "g"
+	reported := fingerprint(f, "t")
+	assert.NotEqual(t, before, reported, "the first report")
+	f.pullSecrets = "another"
+	assert.NotEqual(t, reported, fingerprint(f, "t"), "a pull secret")
+}
+
 // A failed import writes Imported, a heartbeat a time: neither makes another try worth while before its time.
 func TestTheFingerprintLeavesOutWhatTheImportItselfWritesAndAllTimes(t *testing.T) {
 	want := fingerprint(factsOf(cluster(imported)), "t")
