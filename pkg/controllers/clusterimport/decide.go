@@ -181,6 +181,10 @@ func decideImport(f facts, t target) plan {
 	}
 	changed := f.record.Kubeconfig != digest(f.secret.Data[keyKubeconfig])
 	if p := decideHealing(f); p != nil && (p.action != nothing || !changed) {
+		if p.action == nothing && pullsChanged(f) {
+			// The agent may be missing for want of that very password. The time at which it is healed stays.
+			p.action, p.reason = refresh, whyRefresh
+		}
 		return *p
 	}
 	switch {
@@ -188,10 +192,17 @@ func decideImport(f facts, t target) plan {
 		return plan{action: inspect, reason: "the kubeconfig changed"}
 	case hasLeftovers(f) && conditions.IsTrue(status.Conditions, fleet.ClusterConditionAgentConnected) && status.Agent.Namespace == f.record.Namespace:
 		return plan{action: prune}
-	case f.record.PullSecrets != "" && f.pullSecrets != "" && f.record.PullSecrets != f.pullSecrets:
-		return plan{action: refresh, reason: "a pull secret of the hub changed"}
+	case pullsChanged(f):
+		return plan{action: refresh, reason: whyRefresh}
 	}
 	return plan{}
+}
+
+const whyRefresh = "a pull secret of the hub changed"
+
+// pullsChanged says that the hub's pull secrets are known to be others than those that were copied.
+func pullsChanged(f facts) bool {
+	return f.record.PullSecrets != "" && f.pullSecrets != "" && f.record.PullSecrets != f.pullSecrets
 }
 
 // hasLeftovers says whether agents are still to go that the one which reports has replaced. One of before, in the same namespace,

@@ -119,3 +119,16 @@ func TestHowLongAHealingHeldRestsOnTheTimeOfTheLastChange(t *testing.T) {
 	_, ok = heldFor(c.Status.Conditions, now.Add(-time.Hour))
 	assert.False(t, ok)
 }
+
+// A16: an agent that cannot be pulled does not register.
+func TestACorrectedPullSecretDoesNotWaitForHealingNorPutItOff(t *testing.T) {
+	f := factsOf(cluster(imported))
+	f.cluster.Status.Conditions = nil
+	f.record.Time, f.record.PullSecrets, f.pullSecrets = now.Add(-time.Minute), "wrong", "corrected"
+	p := decide(f)
+	assert.Equal(t, refresh, p.action)
+	assert.Equal(t, joinPatience-time.Minute, p.again)
+
+	f.record.Time = now.Add(-joinPatience)
+	assert.Equal(t, install, decide(f).action, "an import copies it as well")
+}
