@@ -44,11 +44,12 @@ func (h *handler) pullSecrets(f facts, missing func(name, why string)) ([]*corev
 	return found, nil
 }
 
-// pullDigest tells whether what agents pull with is still what was copied. It is never empty.
+// pullDigest tells whether what agents pull with is still what was copied. It is never empty. Who reads a Cluster sees
+// it: the UID, which only readers of the Secret know, keeps them from trying passwords against it.
 func pullDigest(secrets []*corev1.Secret) string {
 	sum := sha256.New()
 	for _, s := range secrets {
-		raw, _ := json.Marshal([]any{s.Name, s.Type, s.Data}) // strings and bytes, which cannot fail
+		raw, _ := json.Marshal([]any{s.UID, s.Name, s.Type, s.Data}) // strings and bytes, which cannot fail
 		sum.Write(raw)
 	}
 	return hex.EncodeToString(sum.Sum(nil))[:digestLength]

@@ -100,3 +100,9 @@ func TestAPullSecretBringsBackTheClustersThatAreImported(t *testing.T) {
 	}
 	assert.NotEmpty(t, registration.Import{PullSecrets: pullDigest(nil)}.PullSecrets, "none at all is known as well")
 }
+
+func TestTheDigestOfAPullSecretDoesNotFollowFromItsPassword(t *testing.T) {
+	secret, guess := pullSecret("password"), pullSecret("password")
+	secret.UID = "uid-1"
+	assert.NotEqual(t, pullDigest([]*corev1.Secret{secret}), pullDigest([]*corev1.Secret{guess}))
+}
