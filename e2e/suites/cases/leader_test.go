@@ -39,7 +39,7 @@ func TestOfSeveralAgentsThatStartAtOnceOneRegisters(t *testing.T) {
 	}
 }
 
-// R11: the standby is passive; when the leader is killed it goes on with the credential that is stored.
+// R11, A11: the standby is passive; when the leader is killed it goes on with the credential that is stored.
 func TestANewLeaderUsesTheStoredCredential(t *testing.T) {
 	// As in production, an agent's grace is longer than its lease: else the hub would heal what heals itself.
 	b, p := own(t, map[string]any{"agentHeartbeatInterval": "10s"}), newPlace()

@@ -82,6 +82,13 @@ func (b *bed) uids(t *testing.T, p place, name string) map[string]string {
 	ns, err := b.Hub.Kube.CoreV1().Namespaces().Get(t.Context(), cluster.Status.Namespace, metav1.GetOptions{})
 	require.NoError(t, err)
 	out["namespace"] = string(ns.UID)
+	await(t, "the deployment of the agent's bundle", func(ctx context.Context) (bool, string, error) {
+		list, err := stage.List[fleet.BundleDeployment](ctx, b.Hub, fleet.SchemeGroupVersion.WithResource("bundledeployments"), ns.Name)
+		for _, d := range list {
+			out["deployment "+d.Name] = string(d.UID)
+		}
+		return len(list) > 0, "there is none", err
+	})
 	for _, r := range b.requests(t, p.workspace) {
 		if r.Status.ClusterName == name {
 			out["request"] = string(r.UID)
