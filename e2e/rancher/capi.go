@@ -25,20 +25,32 @@ type Addon struct {
 	Class, ClassNamespace string
 	// OwnerUID is the UID of the object that owns the Cluster.
 	OwnerUID string
+	// ClientID is set where the agent joins by itself; such a cluster has neither class nor owner here.
+	ClientID string
+}
+
+// part is one object that CAAPF applies.
+type part struct {
+	file      string
+	resource  schema.GroupVersionResource
+	namespace string
+}
+
+func (a Addon) parts() []part {
+	if a.ClientID != "" {
+		return []part{{"capiclient.yaml", stage.Clusters, a.Namespace}, {"capitoken.yaml", stage.Tokens, a.Namespace}}
+	}
+	return []part{
+		{"capimapping.yaml", Mappings, a.ClassNamespace},
+		{"capigroup.yaml", Groups, a.Namespace},
+		{"capicluster.yaml", stage.Clusters, a.Namespace},
+	}
 }
 
 // WriteAddon applies the objects of a cluster with server-side apply. Nothing is forced: a field that belongs to another
 // manager is an error.
 func (c *Client) WriteAddon(ctx context.Context, a Addon) error {
-	for _, one := range []struct {
-		file      string
-		resource  schema.GroupVersionResource
-		namespace string
-	}{
-		{"capimapping.yaml", Mappings, a.ClassNamespace},
-		{"capigroup.yaml", Groups, a.Namespace},
-		{"capicluster.yaml", stage.Clusters, a.Namespace},
-	} {
+	for _, one := range a.parts() {
 		object, err := read(one.file, a)
 		if err != nil {
 			return err
