@@ -53,7 +53,7 @@ func importNeeds(namespace string) []need {
 	needs = append(needs, verbs(networking, "networkpolicies", namespace, applied...)...)
 	needs = append(needs, verbs(apps, "deployments", namespace, applied...)...)
 	needs = append(needs, verbs("", "secrets", namespace, "get", "create", "update", "delete")...)
-	needs = append(needs, verbs(apps, "statefulsets", namespace, "delete")...)
+	needs = append(needs, verbs(apps, "statefulsets", namespace, "get", "delete")...)
 	needs = append(needs, verbs(policy, "poddisruptionbudgets", namespace, "delete")...)
 	return append(needs, verbs(leases, "leases", namespace, "delete")...)
 }

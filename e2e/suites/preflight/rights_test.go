@@ -58,7 +58,7 @@ func least() (everywhere, there []rbacv1.PolicyRule) {
 		rule("", []string{"serviceaccounts", "configmaps"}, applied...),
 		rule("networking.k8s.io", []string{"networkpolicies"}, applied...),
 		rule("apps", []string{"deployments"}, applied...),
-		rule("apps", []string{"statefulsets"}, "delete"),
+		rule("apps", []string{"statefulsets"}, "get", "delete"),
 		rule("", []string{"secrets"}, "get", "create", "update", "delete"),
 		rule("policy", []string{"poddisruptionbudgets"}, "delete"),
 		rule("coordination.k8s.io", []string{"leases"}, "delete"),
