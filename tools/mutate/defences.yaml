@@ -474,6 +474,13 @@
   replace: 'upgrade.SkipSchemaValidation = !helm.DisableDNS, false'
   run: '^TestHelmItselfFollowsNoReference$'
 
+- name: no password can be tried against the digest of a pull secret
+  attacks: [11]
+  file: pkg/controllers/clusterimport/pullsecrets.go
+  find: 's.UID, s.Name'
+  replace: 's.Name'
+  run: '^TestTheDigestOfAPullSecretDoesNotFollowFromItsPassword$'
+
 # What stands in the charts: scripts/mutate -charts.
 
 - name: a request names its sender's token

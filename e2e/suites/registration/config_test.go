@@ -51,6 +51,7 @@ func TestAConfigurationReachesClustersWhenItChangesAndOnce(t *testing.T) {
 		require.Equal(t, before, m.registration(t))
 		y.connected(t, moves, m.name)
 	})
+	// A21
 	t.Run("the configuration of another version is not taken", func(t *testing.T) {
 		values := m.values(t)
 		m.annotate(t, "v0.0.0-other", ignored)
