@@ -59,6 +59,31 @@ func (d *Deployer) Recorded(ctx context.Context, releaseID string) (bool, error)
 	return history.Exists(ctx, self.Metadata, id)
 }
 
+// Overtaken says whether a later revision than this one was begun and not completed, or was completed by an agent. One that
+// a person has completed with Helm is a matter of drift.
+func (d *Deployer) Overtaken(ctx context.Context, releaseID string) (bool, error) {
+	id, err := history.ParseID(releaseID)
+	if err != nil {
+		return false, err
+	}
+	self, err := d.self()
+	if err != nil {
+		return false, err
+	}
+	last, status, err := history.Last(ctx, self.Metadata, id)
+	if err != nil || last == id {
+		return false, err
+	}
+	if status != release.StatusDeployed {
+		return true, nil
+	}
+	found, err := history.Read(ctx, self.Kube.CoreV1(), last)
+	if err != nil {
+		return false, err
+	}
+	return d.isSealed(ctx, id.Namespace, id.Name, found), nil
+}
+
 // read takes the objects out of a record, and remembers them.
 func (d *Deployer) read(found *release.Release) (Release, error) {
 	id := history.ID{Namespace: found.Namespace, Name: found.Name, Revision: found.Version}

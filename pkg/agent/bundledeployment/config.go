@@ -50,6 +50,7 @@ type Deployer interface {
 	Deploy(ctx context.Context, job helmdeployer.Job) (helmdeployer.Release, error)
 	Load(ctx context.Context, releaseID string, owner helmdeployer.Owner) (helmdeployer.Release, error)
 	Recorded(ctx context.Context, releaseID string) (bool, error)
+	Overtaken(ctx context.Context, releaseID string) (bool, error)
 	Correct(ctx context.Context, releaseID string, owner helmdeployer.Owner, how fleet.CorrectDrift) (helmdeployer.Release, error)
 	List(ctx context.Context) ([]helmdeployer.Deployed, error)
 	Proven(ctx context.Context, release helmdeployer.Deployed) (bool, error)

@@ -24,7 +24,14 @@ func (p *pass) copiesAreDue() (due bool) {
 		return false
 	}
 	p.memory.about(p.bd.Name, func(n *note) { due = n.copied != p.session })
-	return due || p.status.DownstreamResourcesGeneration != p.bd.Spec.DownstreamResourcesGeneration
+	return due || p.copiesAreNew()
+}
+
+// copiesAreNew says that nothing was deployed yet with what the hub has now. The copies here cannot tell: an agent that died,
+// or another bundle that shares them, may have brought them already.
+func (p *pass) copiesAreNew() bool {
+	return len(p.bd.Spec.Options.DownstreamResources) > 0 &&
+		p.status.DownstreamResourcesGeneration != p.bd.Spec.DownstreamResourcesGeneration
 }
 
 // copy brings Secrets and ConfigMaps from the hub, and says whether one that was here before has changed.
@@ -49,7 +56,6 @@ func (p *pass) copy(ctx context.Context) (changed bool, err error) {
 		}
 		changed = changed || updated
 	}
-	p.status.DownstreamResourcesGeneration = p.bd.Spec.DownstreamResourcesGeneration
 	p.memory.about(p.bd.Name, func(n *note) { n.copied = p.session })
 	return changed, nil
 }

@@ -63,6 +63,7 @@ func (p *pass) deployEnded(release helmdeployer.Release, err error, took time.Du
 		p.log.WithField("release", release.ID).Info("Deployed")
 		deployed(&p.status, p.bd.Spec.DeploymentID, release.ID, now)
 		p.release, p.deployed = &release, true
+		p.memory.about(p.bd.Name, func(n *note) { n.resumed = true })
 		p.contents.drop(manifestOf(p.bd.Spec.DeploymentID))
 		return nil
 	case errors.As(err, &forbidden):

@@ -50,6 +50,8 @@ type deployer struct {
 	// unrecorded are releases whose record is gone, asked is how often it was asked for.
 	unrecorded map[string]bool
 	asked      int
+	// overtaken is a release after which another revision was begun.
+	overtaken string
 	// unreadable is what Load answers for releases whose record is damaged.
 	unreadable error
 	// missed are the IDs that Load was asked for and did not find.

@@ -24,8 +24,10 @@ type note struct {
 	version string
 	// unsent is a status that is being written, or could not be: what was done counts all the same.
 	unsent *fleet.BundleDeploymentStatus
-	// due says that something which was copied has changed, and what uses it is not deployed yet.
+	// due says that it is to be deployed whatever the IDs say: a copy has changed, or an attempt did not come to its end.
 	due bool
+	// resumed says that what an earlier process may have begun is dealt with.
+	resumed bool
 	// copied is the session in which the downstream resources were last compared.
 	copied *attached
 	// cleared is the version whose copies are all that there are.

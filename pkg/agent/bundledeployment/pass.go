@@ -43,7 +43,8 @@ func (p *pass) run(ctx context.Context) error {
 	if err != nil && !p.isDue() { // a version that is due may replace what cannot be read
 		return errors.Join(p.failed(err), p.report(ctx))
 	}
-	err = p.bringUp(ctx, missing)
+	err = p.resume(ctx)
+	err = errors.Join(err, p.bringUp(ctx, missing))
 	err = errors.Join(err, p.oversee(ctx))
 	if err = errors.Join(err, p.report(ctx)); err != nil {
 		return err
@@ -67,6 +68,22 @@ func (p *pass) load(ctx context.Context) (missing bool, err error) {
 	return false, nil
 }
 
+// resume finds, once in a process, an upgrade that an earlier one began and never reported. The IDs do not tell of it where
+// the bundle was set back meanwhile. The agent's own release is left to amend, which knows what was taken back.
+func (p *pass) resume(ctx context.Context) error {
+	var resumed bool
+	p.memory.about(p.bd.Name, func(n *note) { resumed = n.resumed })
+	if resumed || p.release == nil || !isMonitored(p.bd.Spec, p.status) || isAgent(p.bd, p.session) {
+		return nil
+	}
+	overtaken, err := p.Deployer.Overtaken(ctx, p.release.ID)
+	if err != nil {
+		return err
+	}
+	p.memory.about(p.bd.Name, func(n *note) { n.resumed, n.due = true, n.due || overtaken })
+	return nil
+}
+
 // owner is whose the release is, and on whose behalf it is put right.
 func (p *pass) owner() helmdeployer.Owner {
 	return helmdeployer.OwnerOf(p.bd.Name, p.bd.Spec.Options, isAgent(p.bd, p.session))
@@ -85,6 +102,9 @@ func (p *pass) bringUp(ctx context.Context, missing bool) error {
 		if err == nil {
 			err = p.deploy(ctx)
 		}
+		if err == nil && p.copiesAreNew() {
+			p.status.DownstreamResourcesGeneration = p.bd.Spec.DownstreamResourcesGeneration
+		}
 	}
 	var waiting *waits
 	if !errors.As(err, &waiting) {
@@ -99,7 +119,7 @@ func (p *pass) bringUp(ctx context.Context, missing bool) error {
 // isDue says whether what is deployed is not what is asked for.
 func (p *pass) isDue() (due bool) {
 	p.memory.about(p.bd.Name, func(n *note) { due = n.due })
-	return due || p.bd.Spec.DeploymentID != p.status.AppliedDeploymentID || p.isRetried()
+	return due || p.bd.Spec.DeploymentID != p.status.AppliedDeploymentID || p.copiesAreNew() || p.isRetried()
 }
 
 // prepare does what comes before a deployment. What is copied is looked at without one, too.
