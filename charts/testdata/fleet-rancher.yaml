@@ -967,7 +967,9 @@ rules:
 - apiGroups:
   - apiextensions.k8s.io
   resourceNames:
+  - bundlenamespacemappings.fleet.cattle.io
   - bundles.fleet.cattle.io
+  - clustergroups.fleet.cattle.io
   - clusters.fleet.cattle.io
   resources:
   - customresourcedefinitions

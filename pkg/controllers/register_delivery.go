@@ -24,6 +24,8 @@ func registerDelivery(ctx context.Context, p parts) {
 		Restrictions: hub.Fleet.GitRepoRestriction(), Namespaces: hub.Core.Namespace(), Secrets: secrets,
 		ConfigMaps: configMaps, Sources: kube.NewConfigMaps(ctx, hub.Clients),
 		Definition: kube.DefinitionOf(hub.Dynamic, names.BundleDefinition), Clock: clock, Agents: p.agents,
+		GroupDefinition:   kube.DefinitionOf(hub.Dynamic, names.GroupDefinition),
+		MappingDefinition: kube.DefinitionOf(hub.Dynamic, names.MappingDefinition),
 	})
 	bundledeployment.Register(ctx, bundledeployment.Deps{
 		Deployments: deployments, Secrets: secrets, ConfigMaps: configMaps, Clock: clock,

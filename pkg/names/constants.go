@@ -50,6 +50,10 @@ const (
 	ClusterDefinition = "clusters.fleet.cattle.io"
 	// BundleDefinition is the CustomResourceDefinition of Bundles.
 	BundleDefinition = "bundles.fleet.cattle.io"
+	// GroupDefinition is the CustomResourceDefinition of ClusterGroups.
+	GroupDefinition = "clustergroups.fleet.cattle.io"
+	// MappingDefinition is the CustomResourceDefinition of BundleNamespaceMappings.
+	MappingDefinition = "bundlenamespacemappings.fleet.cattle.io"
 	// DeploymentDefinition is the CustomResourceDefinition of BundleDeployments.
 	DeploymentDefinition = "bundledeployments.fleet.cattle.io"
 	// ConfigKey is the key of the configuration in the ConfigMaps of hub and agent.

@@ -57,6 +57,7 @@ func TestBundlesReachTheirClustersAndLeaveThem(t *testing.T) {
 	b.values(t, clusters)
 	b.removeAll(t, bundles)
 	b.removeKind(t, clusters)
+	b.removeKindOfGroups(t, clusters)
 }
 
 // statusEach is how often the status of a bundle under way is written, at most.
@@ -231,4 +232,27 @@ func (b *bed) removeKind(t *testing.T, clusters int) {
 	require.NoError(t, stage.Create(ctx, b.Hub, stage.Bundles, "Bundle", stage.Workspace, bundle("after", nil)))
 	b.awaitBundle(t, "after", clusters) // the hub sees the new kind
 	assert.Equal(t, before, b.uids(t, "stays"))
+}
+
+// removeKindOfGroups deletes the definition of ClusterGroups: a bundle loses its targets by that, and keeps its deployments.
+// A second group holds the definition, so that groups can still be listed.
+func (b *bed) removeKindOfGroups(t *testing.T, clusters int) {
+	t.Helper()
+	ctx, groups := t.Context(), fleet.SchemeGroupVersion.WithResource("clustergroups")
+	grouped := bundle("grouped", nil)
+	for _, meta := range []metav1.ObjectMeta{{Name: "prod", Labels: map[string]string{"env": "prod"}}, {Name: "holder", Finalizers: []string{"example.com/held"}}} {
+		group := &fleet.ClusterGroup{ObjectMeta: meta, Spec: fleet.ClusterGroupSpec{Selector: grouped.Spec.Targets[0].ClusterSelector}}
+		require.NoError(t, stage.Create(ctx, b.Hub, groups, "ClusterGroup", stage.Workspace, group))
+	}
+	grouped.Spec.Targets = []fleet.BundleTarget{{ClusterGroupSelector: grouped.Spec.Targets[0].ClusterSelector}}
+	require.NoError(t, stage.Create(ctx, b.Hub, stage.Bundles, "Bundle", stage.Workspace, grouped))
+	b.awaitBundle(t, "grouped", clusters)
+	before := b.uids(t, "grouped")
+
+	require.NoError(t, b.Hub.Dynamic.Resource(stage.Definitions).Delete(ctx, names.GroupDefinition, metav1.DeleteOptions{}))
+	await(t, "the hub has seen the group go", func(ctx context.Context) (bool, string, error) {
+		seen, err := stage.Get[fleet.Bundle](ctx, b.Hub, stage.Bundles, stage.Workspace, "grouped")
+		return seen != nil && seen.Status.Summary.Ready < clusters, "it is ready everywhere", err
+	})
+	assert.Equal(t, before, b.uids(t, "grouped"))
 }

@@ -48,7 +48,8 @@ type Deps struct {
 	Secrets      core.SecretController
 	ConfigMaps   core.ConfigMapClient
 	Sources      Sources
-	Definition   Definition
+	// Definition is that of Bundles, the others are those of ClusterGroups and BundleNamespaceMappings.
+	Definition, GroupDefinition, MappingDefinition Definition
 	// Agents knows which specs of agents' bundles are the hub's own.
 	Agents *agentbundle.Ledger
 	Clock  clock.PassiveClock

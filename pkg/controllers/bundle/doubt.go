@@ -19,7 +19,7 @@ const (
 	keptFor = 10 * time.Minute
 )
 
-// Definition reads the metadata of the definition of Bundles from the API server, nil where there is none.
+// Definition reads the metadata of the definition of a kind from the API server, nil where there is none.
 type Definition func(context.Context) (*metav1.PartialObjectMetadata, error)
 
 // doubt is what speaks against the end of a bundle being a wish to remove what it brought.
@@ -71,6 +71,24 @@ func (h *handler) doubt(namespace string) (doubt, error) {
 		d.since = ns.CreationTimestamp.Time
 	}
 	return d, nil
+}
+
+// isDismantled says that groups and mappings may be missing because the bundle's namespace, or a kind, is deleted: objects go
+// in any order then. It is asked after they were listed, since such a deletion is marked before its first object goes.
+func (h *handler) isDismantled(namespace string) (bool, error) {
+	if d, err := h.doubt(namespace); err != nil || d.why != "" {
+		return true, err
+	}
+	for _, read := range []Definition{h.GroupDefinition, h.MappingDefinition} {
+		definition, err := read(context.Background())
+		if err != nil {
+			return true, fmt.Errorf("reading the definitions of groups and mappings before deployments are removed: %w", err)
+		}
+		if definition == nil || definition.DeletionTimestamp != nil {
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 // toRemove are those of a bundle's deployments that go with it; the others stay, with what they deployed. unseen says that

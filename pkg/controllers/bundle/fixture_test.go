@@ -76,12 +76,20 @@ func newWorld(t *testing.T) *world {
 		Bundles: w.bundles, Deployments: w.deployments, Contents: w.contents, Clusters: w.clusters, Groups: w.groups,
 		Mappings: w.mappings, Restrictions: w.restrictions, Namespaces: w.namespaces, Secrets: w.secrets,
 		ConfigMaps: w.configMaps, Sources: sources{w.configMaps}, Clock: w.clock,
-		Definition: func(context.Context) (*metav1.PartialObjectMetadata, error) { return w.definition, nil },
+		Definition:      func(context.Context) (*metav1.PartialObjectMetadata, error) { return w.definition, nil },
+		GroupDefinition: defined(nil), MappingDefinition: defined(nil),
 	})
 	w.definition = &metav1.PartialObjectMetadata{}
 	w.namespaces.Add(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: workspace}})
 	w.h.addIndexers()
 	return w
+}
+
+// defined is a definition that is there, and is being deleted if there is a time for that.
+func defined(deleted *metav1.Time) Definition {
+	return func(context.Context) (*metav1.PartialObjectMetadata, error) {
+		return &metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{DeletionTimestamp: deleted}}, nil
+	}
 }
 
 // sources reads ConfigMaps from the cache.

@@ -71,6 +71,10 @@ func (h *handler) observeNamespace(now *current, name string) error {
 
 // isUnwanted makes the proof anew, for one cluster and its deployment.
 func (now *current) isUnwanted(in *input, cluster *fleet.Cluster, bd *fleet.BundleDeployment) bool {
+	stays := func(ns *corev1.Namespace) bool { return ns.Name == cluster.Namespace && ns.DeletionTimestamp == nil }
+	if !slices.ContainsFunc(now.namespaces, stays) {
+		return false // the groups of a workspace that is deleted may go before its clusters
+	}
 	facts := in.facts
 	facts.Clusters, facts.Groups, facts.Restrictions = nil, now.groups[cluster.Namespace], now.restrictions
 	var outside []*fleet.Cluster

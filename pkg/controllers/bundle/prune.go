@@ -36,6 +36,9 @@ func (h *handler) prune(in *input) error {
 	if err != nil {
 		return err
 	}
+	if dismantled, err := h.isDismantled(in.bundle.Namespace); err != nil || dismantled {
+		return err
+	}
 	return h.each(len(due), func(i int) error { return h.remove(in, now, due[i]) })
 }
 
