@@ -68,6 +68,8 @@ type handler struct {
 	settled sync.Map
 	// looked is, by the UID of each deployment, for which version of it the ConfigMaps that it needs were read.
 	looked sync.Map
+	// whole is, by the UID of each Content, the generation of it that is known to hold what its name says.
+	whole sync.Map
 	// sizes is how many clusters each bundle had when it was looked at last.
 	sizes sync.Map
 	// reported is when the status of each bundle was written last.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/content"
@@ -60,19 +61,16 @@ func (h *handler) ensureContent(bundle *fleet.Bundle, res resources) error {
 		have = written
 	}
 	if have != nil && have.DeletionTimestamp == nil {
-		return nil
+		return h.repairContent(bundle, have)
 	}
-	manifest, err := content.New(bundle.Spec.Resources)
+	object, err := contentOf(bundle)
 	if err != nil {
-		return &finalError{reason: "InvalidResources", err: err}
-	}
-	object, err := manifest.Content()
-	if err != nil {
-		return &finalError{reason: "ContentTooLarge", err: err}
+		return err
 	}
 	made, err := h.Contents.Create(object)
 	switch {
 	case err == nil:
+		h.whole.Store(made.UID, made.Generation)
 		h.contents.Created(&fleet.Content{ObjectMeta: made.ObjectMeta})
 		return nil
 	case apierrors.IsAlreadyExists(err):
@@ -83,4 +81,47 @@ func (h *handler) ensureContent(bundle *fleet.Bundle, res resources) error {
 	default:
 		return fmt.Errorf("creating Content %s: %w", res.content, err)
 	}
+}
+
+func contentOf(bundle *fleet.Bundle) (*fleet.Content, error) {
+	manifest, err := content.New(bundle.Spec.Resources)
+	if err != nil {
+		return nil, &finalError{reason: "InvalidResources", err: err}
+	}
+	object, err := manifest.Content()
+	if err != nil {
+		return nil, &finalError{reason: "ContentTooLarge", err: err}
+	}
+	return object, nil
+}
+
+// repairContent fills a Content anew that is empty or damaged. The cache lacks what it holds, so each generation that was not
+// written here is read once.
+func (h *handler) repairContent(bundle *fleet.Bundle, cached *fleet.Content) error {
+	known, _ := h.whole.Load(cached.UID)
+	if generation, ok := known.(int64); ok && generation >= cached.Generation {
+		return nil
+	}
+	live, err := found(h.Contents.Get(cached.Name, metav1.GetOptions{}))
+	if err != nil {
+		return fmt.Errorf("reading Content %s: %w", cached.Name, err)
+	}
+	if live == nil {
+		return nil // its event goes on with it
+	}
+	if _, damage := content.Decode(live); damage != nil {
+		want, err := contentOf(bundle)
+		if err != nil {
+			return err
+		}
+		want.ObjectMeta, want.Status = live.ObjectMeta, live.Status
+		written, err := h.Contents.Update(want)
+		if err != nil {
+			return fmt.Errorf("repairing Content %s: %w", cached.Name, err)
+		}
+		logrus.WithField("bundle", bundle.Namespace+"/"+bundle.Name).Warnf("A content is written anew: %v", damage)
+		live = written
+	}
+	h.whole.Store(live.UID, live.Generation)
+	return nil
 }

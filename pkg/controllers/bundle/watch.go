@@ -160,13 +160,17 @@ func (h *handler) onSecret(before, now *corev1.Secret) {
 	}
 }
 
-// onContent has a Content made anew that is needed, and gone.
+// onContent has a Content made anew that is needed, and gone or changed.
 func (h *handler) onContent(before, now *fleet.Content) {
 	if now != nil {
 		h.contents.Seen(now)
-		return
+		if before == nil || before.UID == now.UID && before.Generation == now.Generation {
+			return
+		}
+	} else {
+		h.contents.Deleted(before.UID)
+		h.whole.Delete(before.UID)
 	}
-	h.contents.Deleted(before.UID)
 	needed, err := h.Deployments.Cache().GetByIndex(deploymentsByContent, before.Name)
 	if err != nil {
 		return
