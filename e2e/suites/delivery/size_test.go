@@ -1,7 +1,6 @@
 package delivery_test
 
 import (
-	"context"
 	"encoding/base64"
 	"fmt"
 	"math/rand/v2"
@@ -23,38 +22,54 @@ func noise(size int) string {
 	return base64.StdEncoding.EncodeToString(raw)
 }
 
-// C01: whatever its size, a bundle is delivered, or it is said that it is too large, and for whom; nothing is tried over and
-// over, and other bundles do not notice.
-func TestBundlesOfAnySizeAreDeliveredOrRefusedWithAReason(t *testing.T) {
+// noisy is a bundle with so much noise, in two ConfigMaps: one takes no more than 1 MiB.
+func noisy(size int) (bundle *fleet.Bundle, values map[string]string) {
+	text := noise(size)
+	values = map[string]string{"a": text[:size/2], "b": text[size/2:]}
+	name := fmt.Sprintf("size-%d", size)
+	return newBundle(name, fleet.BundleTarget{ClusterName: one}, configMap("a", values["a"]), configMap("b", values["b"])), values
+}
+
+// C01: what fits into Helm's record arrives whole.
+func TestALargeBundleArrivesWhole(t *testing.T) {
 	b := theBed(t)
-	for _, size := range []int{900_000, 1_400_000, 1_600_000, 3_200_000, 10_000_000} {
-		t.Run(fmt.Sprintf("%.1f MB", float64(size)/1e6), func(t *testing.T) {
-			name := fmt.Sprintf("size-%d", size)
-			bundle := newBundle(name, fleet.BundleTarget{ClusterName: one}, configMap("cm", "a"), file("notes.txt", noise(size)))
-			err := stage.Create(t.Context(), b.Hub, stage.Bundles, "Bundle", stage.Workspace, bundle)
-			if err != nil {
-				require.Greater(t, size, 1_000_000, "%v", err)
-				require.Contains(t, strings.ToLower(err.Error()), "too large", "the API server says so to whoever creates it")
-				return
-			}
-			t.Cleanup(func() { b.remove(t, name) })
-			seen := b.awaitBundle(t, name, "is ready, or says what is too large", func(bundle *fleet.Bundle) bool {
-				return isReady(bundle, 1) || saysTooLarge(bundle)
-			})
-			t.Log(stage.Conditions(seen.Status.Conditions))
-			if !isReady(seen, 1) {
-				b.writes(t)
-				time.Sleep(window) // the observation window
-				writes := b.writes(t)
-				require.LessOrEqual(t, writes.Total(), 5, "tried over and over:\n%s", writes)
-			}
-		})
+	bundle, values := noisy(900_000)
+	b.create(t, bundle)
+	seen := b.awaitBundle(t, bundle.Name, "is ready or refused", func(seen *fleet.Bundle) bool { return isReady(seen, 1) || saysTooLarge(seen) })
+	require.True(t, isReady(seen, 1), stage.Conditions(seen.Status.Conditions))
+	for name, want := range values {
+		got, err := b.value(t.Context(), one, bundle.Name, name)
+		require.NoError(t, err)
+		require.True(t, got == want, "ConfigMap %s has other data, %d bytes", name, len(got))
 	}
-	small := newBundle("small", fleet.BundleTarget{ClusterName: one}, configMap("cm", "a"))
-	b.create(t, small)
+}
+
+// C01: the hub takes it and Helm's record does not: that is said, nothing of it arrives, and nothing is tried over and over.
+func TestABundleBeyondHelmsRecordIsRefusedWithAReason(t *testing.T) {
+	b := theBed(t)
+	bundle, values := noisy(1_400_000)
+	b.create(t, bundle)
+	seen := b.awaitBundle(t, bundle.Name, "says what is too large", saysTooLarge)
+	require.Contains(t, stage.Condition(seen.Status.Conditions, "Ready").Message, "the record of the release takes")
+	b.awaitQuiet(t)
+	require.Zero(t, len(b.releases(t, one, bundle.Name)))
+	for name := range values {
+		got, err := b.value(t.Context(), one, bundle.Name, name)
+		require.NoError(t, err)
+		require.Zero(t, len(got), name)
+	}
+	b.create(t, newBundle("small", fleet.BundleTarget{ClusterName: one}, configMap("cm", "a")))
 	b.awaitReady(t, "small", 1)
-	_, err := b.bundle(context.WithoutCancel(t.Context()), "small")
-	require.NoError(t, err)
+}
+
+// C01: the API server says so to whoever creates it.
+func TestABundleBeyondTheAPIServerIsRefusedAtOnce(t *testing.T) {
+	b := theBed(t)
+	for _, size := range []int{1_600_000, 3_200_000, 10_000_000} {
+		bundle, _ := noisy(size)
+		t.Cleanup(func() { b.remove(t, bundle.Name) })
+		require.ErrorContains(t, stage.Create(t.Context(), b.Hub, stage.Bundles, "Bundle", stage.Workspace, bundle), "too large", size)
+	}
 }
 
 // printableNoise is text that a Bundle holds as it is, and of which gzip saves less than base64 adds.
