@@ -78,6 +78,38 @@ func TestKilledAtAnyWrite(t *testing.T) {
 	}
 }
 
+// H01, H02: an agent is killed at any write of the upgrade of a healthy release. The next one keeps its objects, and leaves no
+// revision pending.
+func TestKilledAtAnyWriteOfAnUpgrade(t *testing.T) {
+	b := newBed(t)
+	uid := func() types.UID {
+		live, err := b.Kube.CoreV1().ConfigMaps(b.namespace).Get(b.ctx(), "a", metav1.GetOptions{})
+		require.NoError(t, err)
+		return live.UID
+	}
+	healthy := b.bundle("healthy", configMap("a", "one"))
+	b.deploy(healthy)
+	before := uid()
+	for point := int64(0); ; point++ {
+		agent, way := b.dying(point)
+		_, err := agent.Deploy(b.ctx(), b.bundle("healthy", configMap("a", "two"), configMap("new", "two")))
+		if way.writes.Load() <= point {
+			require.NoError(t, err)
+			require.Greater(t, point, int64(3))
+			return
+		}
+		b.deploy(healthy)
+		assert.Equal(t, before, uid(), "killed at write %d", point)
+		assert.Equal(t, "one", b.value("a"), "killed at write %d", point)
+		assert.Empty(t, b.value("new"), "killed at write %d", point)
+		records, err := b.Kube.CoreV1().Secrets(b.namespace).List(b.ctx(), metav1.ListOptions{LabelSelector: "owner=helm"})
+		require.NoError(t, err)
+		for _, record := range records.Items {
+			assert.NotContains(t, record.Labels["status"], "pending-", "killed at write %d", point)
+		}
+	}
+}
+
 // H01: an agent is killed at any write of an uninstall. The next one completes it; and where the bundle is wanted again by
 // then, it deploys it again.
 func TestKilledAtAnyWriteOfAnUninstall(t *testing.T) {
