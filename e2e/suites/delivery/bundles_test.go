@@ -3,6 +3,7 @@ package delivery_test
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -11,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/rancher/fleet/e2e/shim"
 	"github.com/rancher/fleet/e2e/stage"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 )
@@ -195,4 +197,34 @@ func (b *bed) releases(t *testing.T, cluster, namespace string) []corev1.Secret 
 	list, err := b.clusters[cluster].Kube.CoreV1().Secrets(namespace).List(t.Context(), metav1.ListOptions{LabelSelector: "owner=helm"})
 	require.NoError(t, err)
 	return list.Items
+}
+
+// uid is that of the ConfigMap "cm" on a cluster.
+func (b *bed) uid(t *testing.T, cluster, namespace string) types.UID {
+	t.Helper()
+	cm, err := b.clusters[cluster].Kube.CoreV1().ConfigMaps(namespace).Get(t.Context(), "cm", metav1.GetOptions{})
+	require.NoError(t, err)
+	return cm.UID
+}
+
+// awaitIntact waits until no revision is pending, and requires that the ConfigMap "cm" is still the one that it was.
+func (b *bed) awaitIntact(t *testing.T, cluster, namespace string, uid types.UID) {
+	t.Helper()
+	await(t, "no revision is pending", func(context.Context) (bool, string, error) {
+		for _, record := range b.releases(t, cluster, namespace) {
+			if status := record.Labels["status"]; strings.HasPrefix(status, "pending-") {
+				return false, record.Name + " is " + status, nil
+			}
+		}
+		return true, "", nil
+	})
+	require.Equal(t, uid, b.uid(t, cluster, namespace), "it was removed and made again")
+}
+
+// awaitHits waits until a rule has met so many requests.
+func awaitHits(t *testing.T, what string, rule *shim.Injection, n int) {
+	t.Helper()
+	await(t, what, func(context.Context) (bool, string, error) {
+		return len(rule.Hits()) >= n, fmt.Sprint(rule.Hits()), nil
+	})
 }

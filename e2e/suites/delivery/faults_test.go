@@ -26,7 +26,7 @@ func valueOf(value string) string {
 }
 
 // B12: a cluster that is known to be silent counts as no failure, and a rollout goes on to the others; it gets what it
-// missed when it is back.
+// missed when it is back. The silent one is the first in the order, which would take the only place.
 func TestSilentClusterBlocksNoRollout(t *testing.T) {
 	b := theBed(t)
 	const name = "rollout"
@@ -35,30 +35,30 @@ func TestSilentClusterBlocksNoRollout(t *testing.T) {
 	b.create(t, bundle)
 	b.awaitReady(t, name, 2)
 
-	require.NoError(t, b.nodes[two].Stop())
+	require.NoError(t, b.nodes[one].Stop())
 	back := func() {
-		if b.nodes[two] == nil {
-			node, err := b.RunPods(context.Background(), b.clusters[two])
+		if b.nodes[one] == nil {
+			node, err := b.RunPods(context.Background(), b.clusters[one])
 			require.NoError(t, err)
-			b.nodes[two] = node
+			b.nodes[one] = node
 		}
 	}
-	b.nodes[two] = nil
+	b.nodes[one] = nil
 	t.Cleanup(back)
-	_, err := b.AwaitCluster(stage.Until(t, patience), stage.Workspace, two, "is silent", func(c *fleet.Cluster) bool {
+	_, err := b.AwaitCluster(stage.Until(t, patience), stage.Workspace, one, "is silent", func(c *fleet.Cluster) bool {
 		connected := stage.Condition(c.Status.Conditions, fleet.ClusterConditionAgentConnected)
 		return connected != nil && connected.Status == corev1.ConditionFalse
 	})
 	require.NoError(t, err)
 	b.change(t, name, valueOf("b"))
-	b.awaitValue(t, one, name, "cm", "b")
-	value, err := b.value(t.Context(), two, name, "cm")
+	b.awaitValue(t, two, name, "cm", "b")
+	value, err := b.value(t.Context(), one, name, "cm")
 	require.NoError(t, err)
 	require.Equal(t, "a", value)
 
 	back()
 	b.awaitReady(t, name, 2)
-	b.awaitValue(t, two, name, "cm", "b")
+	b.awaitValue(t, one, name, "cm", "b")
 }
 
 // B11: a cluster that cannot be written to holds up none of the others, and costs none of them anything.
@@ -141,6 +141,7 @@ func TestLostInputTakesNothingAway(t *testing.T) {
 	b.create(t, bundle)
 	b.awaitReady(t, name, 1)
 	b.awaitValue(t, one, name, "cm", "north")
+	uid := b.uid(t, one, name)
 	before, err := b.deployment(t.Context(), name, one)
 	require.NoError(t, err)
 
@@ -157,12 +158,21 @@ func TestLostInputTakesNothingAway(t *testing.T) {
 	b.awaitReady(t, name, 1)
 
 	manifest, _, _ := strings.Cut(after.Spec.DeploymentID, ":")
+	// The hub makes it anew at once: without this the agent might never miss it.
+	missing := b.line.Inject(shim.Rule{Fault: shim.Answer(404), Match: func(r shim.Request) bool {
+		return r.Verb == "get" && r.Resource == "contents" && r.Name == manifest
+	}})
+	defer missing.Remove()
 	require.NoError(t, b.Hub.Dynamic.Resource(contents).Delete(t.Context(), manifest, metav1.DeleteOptions{}))
 	b.label(t, one, "region", "south")
+	awaitHits(t, "the agent misses the content, and asks again", missing, 2)
+	b.awaitValue(t, one, name, "cm", "north")
+	missing.Remove()
 	b.awaitReady(t, name, 1)
 	b.awaitValue(t, one, name, "cm", "south")
 	_, err = b.Hub.Dynamic.Resource(contents).Get(t.Context(), manifest, metav1.GetOptions{})
 	require.False(t, apierrors.IsNotFound(err), "the content is not made anew")
+	b.awaitIntact(t, one, name, uid)
 }
 
 // X06: what changes in the moment in which all connections break is seen afterwards.
@@ -171,6 +181,7 @@ func TestChangesAtTheMomentOfACutAreSeen(t *testing.T) {
 	const name = "cut"
 	b.create(t, newBundle(name, toBoth(), configMap("cm", "start")))
 	b.awaitReady(t, name, 2)
+	uids := map[string]types.UID{one: b.uid(t, one, name), two: b.uid(t, two, name)}
 	rounds := stage.Reduced(t, "cuts at the moment of a change:", 5, 200)
 	for i := range rounds {
 		value := fmt.Sprintf("v%d", i)
@@ -186,4 +197,7 @@ func TestChangesAtTheMomentOfACutAreSeen(t *testing.T) {
 		}
 	}
 	b.awaitReady(t, name, 2)
+	for cluster, uid := range uids {
+		b.awaitIntact(t, cluster, name, uid)
+	}
 }

@@ -44,6 +44,7 @@ func TestKilledAgentCompletesWhatItBegan(t *testing.T) {
 		})
 		b.killAgents(t, one)
 		b.awaitReady(t, name, 1)
+		uid := b.uid(t, one, name)
 		b.change(t, name, valueOf("b"))
 		await(t, "the upgrade is begun", func(context.Context) (bool, string, error) {
 			return len(b.releases(t, one, name)) > 1, "one revision", nil
@@ -51,6 +52,7 @@ func TestKilledAgentCompletesWhatItBegan(t *testing.T) {
 		b.killAgents(t, one)
 		b.awaitReady(t, name, 1)
 		b.awaitValue(t, one, name, "cm", "b")
+		b.awaitIntact(t, one, name, uid)
 		b.remove(t, name)
 		if i%2 > 0 {
 			await(t, "the removal is begun", func(context.Context) (bool, string, error) {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/rancher/fleet/e2e/count"
 	"github.com/rancher/fleet/e2e/node"
+	"github.com/rancher/fleet/e2e/proc"
 	"github.com/rancher/fleet/e2e/shim"
 	"github.com/rancher/fleet/e2e/stage"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
@@ -39,8 +40,9 @@ type bed struct {
 	clusters map[string]*stage.Cluster
 	nodes    map[string]*node.Node
 	// line is between the hub and all that works with it.
-	line *shim.TLS
-	log  *count.AuditLog
+	line       *shim.TLS
+	log        *count.AuditLog
+	controller *proc.Process
 }
 
 var shared stage.SharedBed[bed]
@@ -68,7 +70,7 @@ func raise(t *testing.T) *bed {
 	b.Env = stage.Election(20*time.Second, 15*time.Second, 2*time.Second) // who kills an agent waits for its lease
 	ctx := stage.Until(t, 2*patience)
 	require.NoError(t, b.InstallHub(ctx, map[string]any{"agentHeartbeatInterval": heartbeat, "bootstrap": map[string]any{"enabled": false}}))
-	_, err = b.StartController(ctx)
+	b.controller, err = b.StartController(ctx)
 	require.NoError(t, err)
 	for _, name := range []string{one, two} {
 		b.nodes[name], err = b.RunPods(ctx, b.clusters[name])

@@ -3,6 +3,7 @@ package delivery_test
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -100,4 +101,21 @@ func TestDefinitionsComeBeforeTheirObjectsAndStayBehind(t *testing.T) {
 	b.awaitValue(t, one, "widgets", "cm", "")
 	_, err := b.clusters[one].Dynamic.Resource(stage.Definitions).Get(t.Context(), "widgets.example.com", metav1.GetOptions{})
 	require.NoError(t, err, "a definition stays, with what others made of it")
+}
+
+// D03: a name that no label can hold is delivered, and waited for.
+func TestBundleWithTheLongestNameIsDeliveredAndDependedOn(t *testing.T) {
+	b := theBed(t)
+	target := fleet.BundleTarget{ClusterName: one}
+	long := newBundle("longest", target, configMap("cm", "a"))
+	long.Name = strings.Repeat("long.name-", 25) + "253"
+	dependent := newBundle("after-longest", target, configMap("cm", "a"))
+	dependent.Spec.DependsOn = []fleet.BundleRef{{Name: long.Name}}
+	b.create(t, dependent)
+	b.create(t, long)
+	b.awaitReady(t, long.Name, 1)
+	b.awaitReady(t, dependent.Name, 1)
+	b.awaitValue(t, one, "longest", "cm", "a")
+	b.remove(t, long.Name)
+	b.awaitValue(t, one, "longest", "cm", "")
 }
