@@ -163,6 +163,9 @@ func (h *handler) roll(in *input) (outcome, error) {
 		if err != nil {
 			return out, &finalError{reason: "InvalidRollout", err: err}
 		}
+		if err := h.holdWhileGroupsGo(in.bundle, &d); err != nil {
+			return out, err
+		}
 		out.decision = d
 		result := h.applyAll(d.changes)
 		out.created += result.created

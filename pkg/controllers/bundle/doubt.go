@@ -73,7 +73,7 @@ func (h *handler) doubt(namespace string) (doubt, error) {
 	return d, nil
 }
 
-// isDismantled says that groups and mappings may be missing because the bundle's namespace, or a kind, is deleted: objects go
+// isDismantled says that groups and mappings may be missing because their namespace, or a kind, is deleted: objects go
 // in any order then. It is asked after they were listed, since such a deletion is marked before its first object goes.
 func (h *handler) isDismantled(namespace string) (bool, error) {
 	if d, err := h.doubt(namespace); err != nil || d.why != "" {
@@ -82,7 +82,7 @@ func (h *handler) isDismantled(namespace string) (bool, error) {
 	for _, read := range []Definition{h.GroupDefinition, h.MappingDefinition} {
 		definition, err := read(context.Background())
 		if err != nil {
-			return true, fmt.Errorf("reading the definitions of groups and mappings before deployments are removed: %w", err)
+			return true, fmt.Errorf("reading the definitions of groups and mappings: %w", err)
 		}
 		if definition == nil || definition.DeletionTimestamp != nil {
 			return true, nil

@@ -13,7 +13,7 @@ import (
 )
 
 // farWorld has a bundle on a cluster of another workspace, by a mapping and a group.
-func farWorld(t *testing.T, blue map[string]string, place string) *world {
+func farWorld(t *testing.T, blue map[string]string, place string, later ...fleet.BundleTarget) *world {
 	w := newWorld(t)
 	w.namespaces.Add(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "other", Labels: blue}}, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{
 		Name: place, Annotations: map[string]string{names.ClusterNamespaceAnnotation: "other", names.ClusterAnnotation: "far"},
@@ -30,7 +30,7 @@ func farWorld(t *testing.T, blue map[string]string, place string) *world {
 		NamespaceSelector: &metav1.LabelSelector{MatchLabels: blue},
 	})
 	w.bundles.Add(newBundle(func(b *fleet.Bundle) {
-		b.Spec.Targets = []fleet.BundleTarget{{ClusterGroupSelector: &metav1.LabelSelector{MatchLabels: blue}}}
+		b.Spec.Targets = append([]fleet.BundleTarget{{ClusterGroupSelector: &metav1.LabelSelector{MatchLabels: blue}}}, later...)
 	}))
 	w.mustLook()
 	require.NotNil(t, w.deployments.Live(place, app))
@@ -54,5 +54,30 @@ func TestAGroupOrMappingThatGoesWithItsNamespaceOrKindTakesNothingAway(t *testin
 		dismantle(w)
 		w.mustLook()
 		assert.NotNil(t, w.deployments.Live(place, app), name)
+	}
+}
+
+// B18: without its group a cluster meets a later target, whose options would move the release or take objects out of it.
+func TestAClusterFallsToNoLaterTargetWhileGroupsGoWithTheirWorkspaceOrKind(t *testing.T) {
+	blue, place := map[string]string{"team": "blue"}, names.ClusterNamespace("other", "far")
+	deleted := &metav1.Time{Time: now}
+	rest := fleet.BundleTarget{ClusterSelector: &metav1.LabelSelector{}}
+	rest.TargetNamespace = "elsewhere"
+	for name, test := range map[string]struct {
+		with  func(*world)
+		falls bool
+	}{
+		"its kind": {with: func(w *world) { w.h.GroupDefinition = defined(deleted) }},
+		"its workspace": {with: func(w *world) {
+			w.namespaces.Add(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "other", Labels: blue, DeletionTimestamp: deleted}})
+		}},
+		"nothing else": {with: func(*world) {}, falls: true},
+	} {
+		w := farWorld(t, blue, place, rest)
+		before := w.deployments.Live(place, app).Spec.StagedDeploymentID
+		test.with(w)
+		w.groups.Remove("other", "all")
+		w.mustLook()
+		assert.Equal(t, test.falls, before != w.deployments.Live(place, app).Spec.StagedDeploymentID, name)
 	}
 }
