@@ -14,6 +14,9 @@ import (
 	"github.com/rancher/fleet/pkg/helmdeployer/render"
 )
 
+// correcting begins the error of a correction, and so the description of the revision that records it.
+const correcting = "correcting release"
+
 // Correct applies a release again as it was recorded: what others changed of it is set back, what is gone is made again.
 // That is a rollback to the current revision which leaves no new revision behind, however often it happens. With force,
 // objects that cannot be changed are removed and made again. It is ErrForeign where the record is not what the owner's is.
@@ -62,7 +65,7 @@ func (d *Deployer) correct(ctx context.Context, owner Owner, how fleet.CorrectDr
 		return Release{}, err
 	}
 	if err := reapply(client, current, how.Force); err != nil {
-		err = fmt.Errorf("correcting release %s/%s:%d: %w", owner.Namespace, owner.Name, current.Version, err)
+		err = fmt.Errorf("%s %s/%s:%d: %w", correcting, owner.Namespace, owner.Name, current.Version, err)
 		if how.KeepFailHistory && ctx.Err() == nil {
 			err = errors.Join(err, recordFailure(identity, client, records, current, err))
 		}

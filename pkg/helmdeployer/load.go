@@ -2,7 +2,9 @@ package helmdeployer
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 
 	"helm.sh/helm/v3/pkg/release"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -59,8 +61,8 @@ func (d *Deployer) Recorded(ctx context.Context, releaseID string) (bool, error)
 	return history.Exists(ctx, self.Metadata, id)
 }
 
-// Overtaken says whether a later revision than this one was begun and not completed, or was completed by an agent. One that
-// a person has completed with Helm is a matter of drift.
+// Overtaken says whether an agent has begun an upgrade after this revision, however far it came. What a person did with Helm is
+// a matter of drift, and a correction that failed is no upgrade.
 func (d *Deployer) Overtaken(ctx context.Context, releaseID string) (bool, error) {
 	id, err := history.ParseID(releaseID)
 	if err != nil {
@@ -70,18 +72,18 @@ func (d *Deployer) Overtaken(ctx context.Context, releaseID string) (bool, error
 	if err != nil {
 		return false, err
 	}
-	last, status, err := history.Last(ctx, self.Metadata, id)
+	last, err := history.Last(ctx, self.Metadata, id)
 	if err != nil || last == id {
 		return false, err
 	}
-	if status != release.StatusDeployed {
-		return true, nil
-	}
 	found, err := history.Read(ctx, self.Kube.CoreV1(), last)
+	if errors.Is(err, history.ErrUnreadable) { // the agent writes none like that
+		return false, nil
+	}
 	if err != nil {
 		return false, err
 	}
-	return d.isSealed(ctx, id.Namespace, id.Name, found), nil
+	return d.isSealed(ctx, id.Namespace, id.Name, found) && !strings.HasPrefix(found.Info.Description, correcting), nil
 }
 
 // read takes the objects out of a record, and remembers them.

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 )
 
 // H01: however far an upgrade came, the next agent sees that there was one, and no longer once it has deployed.
@@ -27,5 +29,27 @@ func TestAnUpgradeThatNobodyReportedIsFound(t *testing.T) {
 		overtaken, err = next.Overtaken(t.Context(), again.ID)
 		require.NoError(t, err)
 		require.False(t, overtaken, "died after %d writes", point)
+	}
+}
+
+func TestAFailureThatIsNoUpgradeOfTheAgentsIsNotMadeGoodAtItsStart(t *testing.T) {
+	job := raw("app", widget)
+	for name, fail := range map[string]func(*world, Release) (Release, error){
+		"a correction": func(w *world, first Release) (Release, error) {
+			return w.deployer().Correct(t.Context(), first.ID, ownerOf("app"), fleet.CorrectDrift{Enabled: true, KeepFailHistory: true})
+		},
+		"an upgrade by a person": func(w *world, _ Release) (Release, error) { return w.agent(nil).Deploy(t.Context(), job) },
+	} {
+		w := newWorld(t)
+		first, err := w.deployer().Deploy(t.Context(), job)
+		require.NoError(t, err)
+		w.Remove("Widget", appNamespace, "w")
+		w.refuses()
+		_, err = fail(w, first)
+		require.ErrorContains(t, err, "a webhook says no", name)
+		require.Equal(t, []string{"1 deployed", "2 failed"}, w.states(appNamespace, "app"), name)
+		overtaken, err := w.deployer().Overtaken(t.Context(), first.ID)
+		require.NoError(t, err)
+		require.False(t, overtaken, name)
 	}
 }

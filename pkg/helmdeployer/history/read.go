@@ -89,22 +89,21 @@ func Exists(ctx context.Context, client metadata.Interface, id ID) (bool, error)
 	return true, nil
 }
 
-// Last is the newest revision of a release, and its status by the record's label. It is id itself, without a status, where
-// there is no later one.
-func Last(ctx context.Context, client metadata.Interface, id ID) (last ID, status release.Status, err error) {
+// Last is the newest revision of a release: id itself where there is no later one.
+func Last(ctx context.Context, client metadata.Interface, id ID) (ID, error) {
 	options := metav1.ListOptions{LabelSelector: labels.Set{OwnerLabel: Owner, NameLabel: id.Name}.String(), Limit: page}
 	list, err := client.Resource(secrets).Namespace(id.Namespace).List(ctx, options)
 	if err != nil {
-		return id, "", fmt.Errorf("listing the revisions after %s: %w", id, err)
+		return id, fmt.Errorf("listing the revisions after %s: %w", id, err)
 	}
-	last = id
+	last := id
 	for _, found := range list.Items {
 		revision, err := strconv.Atoi(found.Labels[VersionLabel])
 		if err == nil && found.Name == Key(id.Name, revision) && revision > last.Revision {
-			last.Revision, status = revision, release.Status(found.Labels[StatusLabel])
+			last.Revision = revision
 		}
 	}
-	return last, status, nil
+	return last, nil
 }
 
 // Entry is a release, as the labels of its newest record have it.
