@@ -807,14 +807,9 @@ spec:
   failurePolicy: Fail
   matchConditions:
   - expression: request.userInfo.username != 'system:serviceaccount:cattle-fleet-system:fleet-controller'
-      && ((object.?spec.?downstreamResources.orValue([]).exists(r, r.?kind.orValue('')
-      != 'ConfigMap') || object.?spec.?targets.orValue([]).exists(t, t.?downstreamResources.orValue([]).exists(r,
-      r.?kind.orValue('') != 'ConfigMap'))) && (request.operation == 'CREATE' || object.?spec.?targets
-      != oldObject.?spec.?targets || object.?spec.?targetRestrictions != oldObject.?spec.?targetRestrictions
-      || object.?spec.?downstreamResources.orValue([]) != oldObject.?spec.?downstreamResources.orValue([]))
-      || object.?spec.?helmOpOptions.?helmOpSecretName.orValue('') != '' && (request.operation
-      == 'CREATE' || object.?spec.?helmOpOptions != oldObject.?spec.?helmOpOptions
-      || object.?spec.?helm != oldObject.?spec.?helm || object.?spec.?targets != oldObject.?spec.?targets))
+      && (object.?spec.?helmOpOptions.?helmOpSecretName.orValue('') != '' || object.?spec.?downstreamResources.orValue([]).exists(r,
+      r.?kind.orValue('') != 'ConfigMap') || object.?spec.?targets.orValue([]).exists(t,
+      t.?downstreamResources.orValue([]).exists(r, r.?kind.orValue('') != 'ConfigMap')))
     name: uses-secrets
   matchConstraints:
     resourceRules:
@@ -829,6 +824,7 @@ spec:
       - bundles
   validations:
   - expression: authorizer.group('').resource('secrets').namespace(request.namespace).check('get').allowed()
+      || variables.same
     message: spec.downstreamResources or spec.helmOpOptions names Secrets, which the
       sender may not read
     messageExpression: '''downstreamResources of the spec or of a target has Secrets
@@ -836,6 +832,19 @@ spec:
       the server of a chart, and '' + request.userInfo.username + '' may not read
       the Secrets of namespace '' + request.namespace'
     reason: Forbidden
+  variables:
+  - expression: 'request.operation == ''UPDATE'' && has(oldObject.spec) ? dyn(oldObject.spec)
+      : dyn({})'
+    name: before
+  - expression: dyn(object.spec)
+    name: after
+  - expression: '[''paused'', ''forceSyncGeneration'']'
+    name: harmless
+  - expression: variables.after.all(key, key in variables.harmless || (key in variables.before
+      && variables.after[key] == variables.before[key])) && variables.before.all(key,
+      key in variables.harmless || key in variables.after) && object.metadata.?labels.orValue({})
+      == oldObject.metadata.?labels.orValue({})
+    name: same
 status: {}
 ---
 apiVersion: admissionregistration.k8s.io/v1

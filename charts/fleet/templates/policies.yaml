@@ -357,7 +357,8 @@ spec:
   validationActions: [Deny]
 ---
 # The hub copies Secrets of a workspace to clusters, and agents show one to the server of a chart, for whoever wrote the Bundle:
-# he must be able to read them. Of a Bundle that has such a Secret already, nobody else says where it goes.
+# he must be able to read them. Others may pause such a Bundle and have it deployed again: the rest of its spec, and its labels,
+# say where the Secret goes or what reads it there.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -374,19 +375,23 @@ spec:
     - name: uses-secrets
       expression: >-
         request.userInfo.username != {{ squote $hub }} &&
-        ((object.?spec.?downstreamResources.orValue([]).exists(r, r.?kind.orValue('') != 'ConfigMap') ||
-        object.?spec.?targets.orValue([]).exists(t, t.?downstreamResources.orValue([]).exists(r, r.?kind.orValue('') != 'ConfigMap'))) &&
-        (request.operation == 'CREATE' ||
-        object.?spec.?targets != oldObject.?spec.?targets ||
-        object.?spec.?targetRestrictions != oldObject.?spec.?targetRestrictions ||
-        object.?spec.?downstreamResources.orValue([]) != oldObject.?spec.?downstreamResources.orValue([])) ||
-        object.?spec.?helmOpOptions.?helmOpSecretName.orValue('') != '' &&
-        (request.operation == 'CREATE' ||
-        object.?spec.?helmOpOptions != oldObject.?spec.?helmOpOptions ||
-        object.?spec.?helm != oldObject.?spec.?helm ||
-        object.?spec.?targets != oldObject.?spec.?targets))
+        (object.?spec.?helmOpOptions.?helmOpSecretName.orValue('') != '' ||
+        object.?spec.?downstreamResources.orValue([]).exists(r, r.?kind.orValue('') != 'ConfigMap') ||
+        object.?spec.?targets.orValue([]).exists(t, t.?downstreamResources.orValue([]).exists(r, r.?kind.orValue('') != 'ConfigMap')))
+  variables:
+    - name: before
+      expression: "request.operation == 'UPDATE' && has(oldObject.spec) ? dyn(oldObject.spec) : dyn({})"
+    - name: after
+      expression: dyn(object.spec)
+    - name: harmless
+      expression: "['paused', 'forceSyncGeneration']"
+    - name: same
+      expression: >-
+        variables.after.all(key, key in variables.harmless || (key in variables.before && variables.after[key] == variables.before[key])) &&
+        variables.before.all(key, key in variables.harmless || key in variables.after) &&
+        object.metadata.?labels.orValue({}) == oldObject.metadata.?labels.orValue({})
   validations:
-    - expression: authorizer.group('').resource('secrets').namespace(request.namespace).check('get').allowed()
+    - expression: authorizer.group('').resource('secrets').namespace(request.namespace).check('get').allowed() || variables.same
       messageExpression: >-
         'downstreamResources of the spec or of a target has Secrets copied to clusters, or spec.helmOpOptions.helmOpSecretName has one shown to the server of a chart, and ' +
         request.userInfo.username + ' may not read the Secrets of namespace ' + request.namespace

@@ -40,13 +40,16 @@ func (b *bed) copiesNoSecret(t *testing.T) {
 		require.NoError(t, err, spec)
 	}
 
-	// Who may read them does it, and others may change the rest of such a Bundle.
+	// Who may read them does it, and others may pause such a Bundle.
 	_, err = b.Hub.Dynamic.Resource(stage.Bundles).Namespace(workspace).Create(t.Context(), bundle("managed", "Secret"), metav1.CreateOptions{})
 	require.NoError(t, err)
 	_, err = bundles.Patch(t.Context(), "managed", "application/merge-patch+json", []byte(`{"spec":{"paused":true}}`), metav1.PatchOptions{})
 	require.NoError(t, err)
 	refused("managed", `{"targets":[{"clusterName":"his"}]}`)
-	refused("managed", `{"targetRestrictions":[{"clusterName":"his"}]}`)
+	refused("managed", `{"namespace":"his"}`)
+	refused("managed", `{"resources":[{"name":"reader.yaml"}]}`)
+	_, err = bundles.Patch(t.Context(), "managed", "application/merge-patch+json", []byte(`{"metadata":{"labels":{"mapped":"elsewhere"}}}`), metav1.PatchOptions{})
+	require.True(t, deniedBy("fleet-bundle-copies", err), "%v", err)
 }
 
 // Attack 19: agents show a Secret of the hub to the server from which a Bundle has its chart.
@@ -86,5 +89,5 @@ func (b *bed) showsNoSecret(t *testing.T) {
 		require.True(t, deniedBy("fleet-bundle-copies", err), "%s: %v", patch, err)
 	}
 	_, err = bundles.Patch(t.Context(), "managed", "application/merge-patch+json", []byte(`{"spec":{"paused":true}}`), metav1.PatchOptions{})
-	require.NoError(t, err, "the rest is his own business")
+	require.NoError(t, err, "that shows it to nobody")
 }
