@@ -149,7 +149,7 @@ func (v *view) nextOfAbsence() string {
 	if v.byHub() {
 		return text + "; if it does not, the hub puts it there once more 10 minutes after the import."
 	}
-	return text + "."
+	return text + "; one that has joined before, as after a readmission, needs the values of a new token for that."
 }
 
 // nextOfLost is for an agent that cannot go on with what it has.

@@ -100,7 +100,7 @@ func (d *demo) deliverOne(ctx context.Context, o order) error {
 			return err
 		}
 	}
-	d.step("bundle %s, %s: Ready on %d of 2 clusters", name, o.kind, len(o.to))
+	d.step("bundle %s, %s: meant for %d of the 2 clusters, and Ready there", name, o.kind, len(o.to))
 	return nil
 }
 
