@@ -91,19 +91,14 @@ func Exists(ctx context.Context, client metadata.Interface, id ID) (bool, error)
 
 // Last is the newest revision of a release: id itself where there is no later one.
 func Last(ctx context.Context, client metadata.Interface, id ID) (ID, error) {
-	options := metav1.ListOptions{LabelSelector: labels.Set{OwnerLabel: Owner, NameLabel: id.Name}.String(), Limit: page}
-	list, err := client.Resource(secrets).Namespace(id.Namespace).List(ctx, options)
+	found, err := newestOf(ctx, client.Resource(secrets).Namespace(id.Namespace), labels.Set{OwnerLabel: Owner, NameLabel: id.Name})
 	if err != nil {
 		return id, fmt.Errorf("listing the revisions after %s: %w", id, err)
 	}
-	last := id
-	for _, found := range list.Items {
-		revision, err := strconv.Atoi(found.Labels[VersionLabel])
-		if err == nil && found.Name == Key(id.Name, revision) && revision > last.Revision {
-			last.Revision = revision
-		}
+	for _, entry := range found {
+		id.Revision = max(id.Revision, entry.Revision)
 	}
-	return last, nil
+	return id, nil
 }
 
 // Entry is a release, as the labels of its newest record have it.
@@ -118,12 +113,20 @@ const page = 500
 
 // Newest lists all releases of the cluster by their newest record. The records themselves are not read.
 func Newest(ctx context.Context, client metadata.Interface) ([]Entry, error) {
+	found, err := newestOf(ctx, client.Resource(secrets), labels.Set{OwnerLabel: Owner})
+	if err != nil {
+		return nil, fmt.Errorf("listing the releases of the cluster: %w", err)
+	}
+	return found, nil
+}
+
+func newestOf(ctx context.Context, records metadata.ResourceInterface, labelled labels.Set) ([]Entry, error) {
 	newest := map[[2]string]Entry{}
-	options := metav1.ListOptions{LabelSelector: labels.Set{OwnerLabel: Owner}.AsSelector().String(), Limit: page}
+	options := metav1.ListOptions{LabelSelector: labelled.String(), Limit: page}
 	for {
-		list, err := client.Resource(secrets).List(ctx, options)
+		list, err := records.List(ctx, options)
 		if err != nil {
-			return nil, fmt.Errorf("listing the releases of the cluster: %w", err)
+			return nil, err
 		}
 		for i := range list.Items {
 			found := &list.Items[i]
