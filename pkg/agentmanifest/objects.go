@@ -35,7 +35,7 @@ func Objects(o Options) ([]runtime.Object, error) {
 // kept outlives its release. Kubernetes makes the default account again at once, and helm uninstall --wait would wait in vain
 // for it to be gone.
 func kept(account *corev1.ServiceAccount) *corev1.ServiceAccount {
-	metav1.SetMetaDataAnnotation(&account.ObjectMeta, "helm.sh/resource-policy", "keep")
+	metav1.SetMetaDataAnnotation(&account.ObjectMeta, names.ResourcePolicyAnnotation, names.KeepPolicy)
 	return account
 }
 

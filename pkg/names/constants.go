@@ -174,3 +174,6 @@ const (
 	SetManageAgent   = "fleet-manage-agent"
 	SetAgent         = "fleet-agent-bootstrap"
 )
+
+// ResourcePolicyAnnotation with KeepPolicy has Helm leave an object when its release goes, or leaves it out.
+const ResourcePolicyAnnotation, KeepPolicy = "helm.sh/resource-policy", "keep"

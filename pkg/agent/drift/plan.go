@@ -6,6 +6,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/rancher/fleet/pkg/names"
 )
 
 // Plan is a release, prepared for the comparison.
@@ -29,7 +31,7 @@ func Compile(wanted Wanted, scope Scope) *Plan {
 		}
 	}
 	for _, obj := range flat(wanted.Previous) {
-		if obj.GetAnnotations()[keepAnnotation] != keepValue {
+		if obj.GetAnnotations()[names.ResourcePolicyAnnotation] != names.KeepPolicy {
 			plan.previous[keyOf(obj, wanted.Namespace, scope)] = obj.GroupVersionKind()
 		}
 	}

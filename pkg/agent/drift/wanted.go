@@ -15,9 +15,6 @@ const (
 	HashLabel = names.ApplyPrefix + "hash"
 	// pruneLabel with the value false keeps an object from being reported as extra.
 	pruneLabel = names.ApplyPrefix + "prune"
-	// keepAnnotation with keepValue lets Helm leave an object when it is no longer in the release.
-	keepAnnotation = "helm.sh/resource-policy"
-	keepValue      = "keep"
 )
 
 // Key names an object, whatever the version of its kind.

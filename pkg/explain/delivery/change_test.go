@@ -176,7 +176,7 @@ func TestReleaseChanges(t *testing.T) {
 	}
 	edited := func(u *unstructured.Unstructured) { u.Object["data"] = map[string]any{"k": "hidden"} }
 	before := []*unstructured.Unstructured{
-		object("ConfigMap", "same"), object("Secret", "edited"), object("ConfigMap", "gone"), object("ConfigMap", "stays", annotated(keepPolicy, "keep")),
+		object("ConfigMap", "same"), object("Secret", "edited"), object("ConfigMap", "gone"), object("ConfigMap", "stays", annotated("helm.sh/resource-policy", "keep")),
 	}
 	after := []*unstructured.Unstructured{
 		object("ConfigMap", "same"), object("Secret", "edited", edited), object("ConfigMap", "new"), object("ConfigMap", "there"),

@@ -7,10 +7,9 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-)
 
-// keepPolicy is Helm's annotation of objects that stay when their release goes, or leaves them out.
-const keepPolicy = "helm.sh/resource-policy"
+	"github.com/rancher/fleet/pkg/names"
+)
 
 // hookMark is Helm's annotation of objects that are no part of the release: they run before or after it.
 const hookMark = "helm.sh/hook"
@@ -70,7 +69,7 @@ func ReleaseChanges(before, after []*unstructured.Unstructured, exists func(*uns
 	}
 	for _, old := range slices.SortedFunc(maps.Values(had), compareObjects) {
 		c := objectChange(Remove, old)
-		if old.GetAnnotations()[keepPolicy] == "keep" {
+		if old.GetAnnotations()[names.ResourcePolicyAnnotation] == names.KeepPolicy {
 			c.Action = Keep
 		}
 		list = append(list, c)
