@@ -1,0 +1,7 @@
+# Sourced by the scripts, and by you before you run go directly: the same settings share one build cache.
+# With -trimpath that cache also serves other checkouts and release builds.
+case " ${GOFLAGS-} " in
+*" -trimpath "*) ;;
+*) GOFLAGS="$(go env GOFLAGS) -trimpath -buildvcs=false" ;;
+esac
+export CGO_ENABLED=0 GOWORK=off GOFLAGS
