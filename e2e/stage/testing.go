@@ -45,6 +45,14 @@ func (s *Stage) ExplainFailure(t testing.TB) {
 // Full says whether everything runs at its full count: scripts/test --full.
 func Full() bool { return os.Getenv("FLEET_TEST_FULL") == "1" }
 
+// RequireFull skips a test, with the reason, unless scripts/test runs with --full.
+func RequireFull(t testing.TB, reason string) {
+	t.Helper()
+	if !Full() {
+		t.Skipf("reduced: %s runs only with --full: %s", t.Name(), reason)
+	}
+}
+
 // Reduced picks between the plain and the full amount of something, and says what is left out; scripts/test repeats that at
 // its end.
 func Reduced[T any](t testing.TB, what string, plain, full T) T {

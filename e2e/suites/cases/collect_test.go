@@ -23,6 +23,7 @@ const shortest = time.Minute
 
 // Requests that lead to nothing are collected with all that they were given; a cluster that is in use is left alone.
 func TestRequestsThatLeadToNothingGoAndLeaveNothing(t *testing.T) {
+	t.Parallel()
 	b, p := own(t, map[string]any{"registration": map[string]any{"ttlUngranted": shortest.String()}}), newPlace()
 	b.manage(t, p, "stays")
 	b.agent(t, p, "agent-0")

@@ -14,6 +14,7 @@ import (
 
 // R01: the stored credential dies while the bootstrap secret is long gone.
 func TestClusterHealsWhenTheAgentsAccountIsDeleted(t *testing.T) {
+	t.Parallel()
 	b, p := shared(t), newPlace()
 	stillThere := b.userObject(t)
 	b.manage(t, p, "edge")
@@ -46,6 +47,7 @@ func describe(list []fleet.ClusterRegistration) string {
 
 // R01, of the hub's own cluster, whose kubeconfig and account the hub keeps itself.
 func TestLocalClusterHealsWhenItsAgentsAccountIsDeleted(t *testing.T) {
+	t.Parallel()
 	b := own(t, nil)
 	ctx := until(t)
 	agent, err := b.StartAgent(ctx, b.Hub, stage.LocalAgentNamespace, "agent-local")
@@ -68,6 +70,7 @@ func TestLocalClusterHealsWhenItsAgentsAccountIsDeleted(t *testing.T) {
 
 // R02: what the agent was given to register with is dead before it was used.
 func TestAgentGetsANewBootstrapWhenItsImportAccountIsGone(t *testing.T) {
+	t.Parallel()
 	b, p := shared(t), newPlace()
 	b.manage(t, p, "edge")
 	_, err := b.AwaitAgent(until(t), b.edge, p.agents)
@@ -97,6 +100,7 @@ func TestAgentGetsANewBootstrapWhenItsImportAccountIsGone(t *testing.T) {
 
 // R02, seen by the agent: it started with the old bootstrap secret and takes the new one up without a restart.
 func TestRunningAgentTakesUpTheNewBootstrap(t *testing.T) {
+	t.Parallel()
 	b, p := shared(t), newPlace()
 	b.manage(t, p, "edge")
 	_, err := b.AwaitAgent(until(t), b.edge, p.agents)

@@ -58,6 +58,7 @@ func TestImportWithoutAServerURLWaitsQuietlyAndStartsWhenThereIsOne(t *testing.T
 
 // R05: the address stands in the kubeconfig secret alone.
 func TestAServerURLInTheKubeconfigSecretIsEnough(t *testing.T) {
+	t.Parallel()
 	b, p := own(t, map[string]any{"apiServerURL": "", "apiServerCA": "", "bootstrap": map[string]any{"enabled": false, "namespace": ""}}), newPlace()
 	b.manage(t, p, "edge")
 	b.imported(t, p, "edge", "NoServerURL")
@@ -92,6 +93,7 @@ func TestImportWaitsForItsKubeconfigSecret(t *testing.T) {
 
 // T08, and R26 in reverse: a kubeconfig secret that is deleted and made again does no harm to a working cluster.
 func TestAKubeconfigSecretThatIsMadeAgainDisturbsNobody(t *testing.T) {
+	t.Parallel()
 	b, p := shared(t), newPlace()
 	b.manage(t, p, "edge")
 	b.agent(t, p, "agent-0")
@@ -109,6 +111,7 @@ func TestAKubeconfigSecretThatIsMadeAgainDisturbsNobody(t *testing.T) {
 
 // O3: a cluster that cannot be imported changes nothing for the others.
 func TestABrokenKubeconfigIsNamedAndHeldAgainstNobodyElse(t *testing.T) {
+	t.Parallel()
 	b, p, other := shared(t), newPlace(), newPlace()
 	b.manage(t, p, "edge")
 	_, err := b.AwaitCluster(until(t), p.workspace, "edge", "seen", func(*fleet.Cluster) bool { return true })

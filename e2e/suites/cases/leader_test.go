@@ -41,6 +41,7 @@ func TestOfSeveralAgentsThatStartAtOnceOneRegisters(t *testing.T) {
 
 // R11, A11: the standby is passive; when the leader is killed it goes on with the credential that is stored.
 func TestANewLeaderUsesTheStoredCredential(t *testing.T) {
+	t.Parallel()
 	// As in production, an agent's grace is longer than its lease: else the hub would heal what heals itself.
 	b, p := own(t, map[string]any{"agentHeartbeatInterval": "10s"}), newPlace()
 	b.manage(t, p, "edge")
@@ -91,6 +92,7 @@ func digest(holder string) string {
 
 // A18: an agent that is asked to end does so cleanly and lets go of its lease, so that the next one starts at once.
 func TestAnAgentThatIsStoppedReleasesItsLease(t *testing.T) {
+	t.Parallel()
 	b, p := shared(t), newPlace()
 	b.manage(t, p, "edge")
 	agent := b.agent(t, p, "agent-0")

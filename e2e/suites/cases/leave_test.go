@@ -173,6 +173,7 @@ func (b *bed) hurry(t *testing.T, timeout time.Duration) {
 }
 
 func TestAClusterThatIsToBeEmptyLosesItsBundlesFirst(t *testing.T) {
+	t.Parallel()
 	l, _ := newLeaver(t, "remove")
 	stillThere := l.userObject(t)
 	l.deleteCluster(t, l.at.workspace, l.name)
@@ -189,6 +190,7 @@ func TestAClusterThatIsToBeEmptyLosesItsBundlesFirst(t *testing.T) {
 }
 
 func TestAClusterThatIsToKeepItsBundlesKeepsThem(t *testing.T) {
+	t.Parallel()
 	l, _ := newLeaver(t, "keep")
 	before := l.uids(t)
 	require.Len(t, before, 2)

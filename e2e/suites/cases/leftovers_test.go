@@ -22,6 +22,7 @@ import (
 
 // A10: earlier versions ran the agent as a StatefulSet.
 func TestAnAgentOfAnEarlierKindStaysUntilTheNewOneReports(t *testing.T) {
+	t.Parallel()
 	b, p := shared(t), newPlace()
 	_, err := b.edge.Kube.CoreV1().Namespaces().Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: p.agents}}, metav1.CreateOptions{})
 	require.NoError(t, err)

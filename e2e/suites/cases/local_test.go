@@ -15,6 +15,7 @@ import (
 
 // A17: off means removed once, and then silence. The shared hub does not register itself, so this one is the test's own.
 func TestTheLocalAgentGoesAndComesWithItsSwitch(t *testing.T) {
+	t.Parallel()
 	b, local := own(t, nil), place{workspace: stage.LocalWorkspace}
 	b.imported(t, local, names.LocalCluster, "Imported")
 	for _, step := range []struct {

@@ -15,6 +15,7 @@ import (
 
 // D01, D02: whatever a cluster is called, its token exists, its agent is deployed and it registers.
 func TestClustersWithLongNamesJoin(t *testing.T) {
+	t.Parallel()
 	b := shared(t)
 	for _, name := range []string{
 		"a", strings.Repeat("b", 52), strings.Repeat("c", 63), strings.Repeat("d", 64),
@@ -35,6 +36,7 @@ func TestClustersWithLongNamesJoin(t *testing.T) {
 
 // D07: two pairs of workspace and name that read the same when joined have different namespaces.
 func TestPairsThatReadAlikeHaveNamespacesOfTheirOwn(t *testing.T) {
+	t.Parallel()
 	b := shared(t)
 	one, two := place{workspace: "d07-a", agents: "d07-1"}, place{workspace: "d07", agents: "d07-2"}
 	b.manage(t, one, "b")
@@ -54,6 +56,7 @@ func TestPairsThatReadAlikeHaveNamespacesOfTheirOwn(t *testing.T) {
 
 // D04, attack 6: a cluster whose name begins like another's is not touched when that one goes.
 func TestAClusterWhoseNameBeginsAlikeIsLeftAlone(t *testing.T) {
+	t.Parallel()
 	b, p := shared(t), newPlace()
 	second := place{workspace: p.workspace, agents: p.agents + "-2"}
 	b.manage(t, p, "edge")

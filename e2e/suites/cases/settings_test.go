@@ -45,6 +45,7 @@ func (b *bed) awaitTemplate(t *testing.T, p place, what string, done func(corev1
 
 // A09: an agent that no node takes cannot apply the correction itself.
 func TestTolerationsReachAnAgentThatDoesNotRun(t *testing.T) {
+	t.Parallel()
 	b, p := shared(t), newPlace()
 	b.manage(t, p, "edge")
 	b.imported(t, p, "edge", "Imported")

@@ -21,6 +21,7 @@ import (
 // An API server that grants short tokens only. An agent that the hub can import again lives with it; one that nobody can
 // bring back gets a credential without an end, which is told, and which ends with its account.
 func TestWhereTokensAreShortAnAgentThatNobodyCanBringBackGetsACredentialWithoutAnEnd(t *testing.T) {
+	t.Parallel()
 	b := own(t, map[string]any{"bootstrap": map[string]any{"enabled": false, "namespace": ""}},
 		lab.WithAPIServerArgs("--service-account-extend-token-expiration=false", "--service-account-max-token-expiration=2h"))
 	byToken, byHub := newPlace(), newPlace()

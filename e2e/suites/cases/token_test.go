@@ -73,6 +73,7 @@ func TestATokenGoesWithEverythingAtItsEnd(t *testing.T) {
 // R08: the controller manager, which fills in the token of a secret, is away at first. Nothing waits for it that need not,
 // and what has to wait does so by a watch.
 func TestTokensNeedNoControllerManagerUnlessTheyNeverEnd(t *testing.T) {
+	t.Parallel()
 	b, p := own(t, map[string]any{"bootstrap": map[string]any{"enabled": false, "namespace": ""}}, lab.WithoutControllerManager()), newPlace()
 	b.workspace(t, p.workspace)
 	_, err := b.NewToken(until(t), p.workspace, "ending", ttl(time.Hour))
@@ -98,6 +99,7 @@ func TestTokensNeedNoControllerManagerUnlessTheyNeverEnd(t *testing.T) {
 
 // R08: the hub starts while the controller manager is away, and a cluster joins once it is there.
 func TestAClusterJoinsAHubWhoseControllerManagerComesLate(t *testing.T) {
+	t.Parallel()
 	b, p := own(t, nil, lab.WithoutControllerManager()), newPlace()
 	b.manage(t, p, "edge")
 	b.agent(t, p, "agent-0")
@@ -107,6 +109,7 @@ func TestAClusterJoinsAHubWhoseControllerManagerComesLate(t *testing.T) {
 
 // R24: the first bootstrap was wrong; a right one later is taken up by the running agent. The cluster joins by itself.
 func TestARightBootstrapAfterAWrongOneIsTakenUp(t *testing.T) {
+	t.Parallel()
 	b, p := shared(t), newPlace()
 	values, err := b.NewToken(until(t), p.workspace, "edge", ttl(time.Hour))
 	require.NoError(t, err)
@@ -134,6 +137,7 @@ func TestARightBootstrapAfterAWrongOneIsTakenUp(t *testing.T) {
 
 // R24: what the agent stored is refused at run time, and a new bootstrap secret helps without a restart.
 func TestANewBootstrapHelpsAnAgentWhoseCredentialIsDead(t *testing.T) {
+	t.Parallel()
 	b, p := shared(t), newPlace()
 	values, err := b.NewToken(until(t), p.workspace, "edge", ttl(time.Hour))
 	require.NoError(t, err)

@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/e2e-framework/pkg/envconf"
 
 	"github.com/rancher/fleet/e2e/provider"
+	"github.com/rancher/fleet/e2e/stage"
 )
 
 const (
@@ -82,8 +83,8 @@ func prepare() error {
 	if err != nil {
 		return err
 	}
-	// The agent runs on nodes of the oldest Kubernetes too.
-	if oldest != "" {
+	// With --full, the agent runs on nodes of the oldest Kubernetes too.
+	if oldest != "" && stage.Full() {
 		made[remoteName].WithVersion(oldest)
 	}
 	return nil

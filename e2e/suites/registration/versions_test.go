@@ -20,6 +20,7 @@ import (
 const older = "1.36"
 
 func TestAnOlderKubernetesIsAGoodHub(t *testing.T) {
+	stage.RequireFull(t, "it builds a second Kubernetes version")
 	y := ofTheYard(t)
 	b, err := newBed(until(t, patience), olderCluster(t), withoutLocal)
 	require.NoError(t, err)
@@ -58,6 +59,7 @@ func (b *bed) electsNobody(t *testing.T) {
 }
 
 func TestAnOlderKubernetesJoinsANewerHub(t *testing.T) {
+	stage.RequireFull(t, "it builds a second Kubernetes version")
 	y, edge := ofTheYard(t), olderCluster(t)
 	values := y.prepareBothWays(t, edge)
 	y.leaveAsFound(t)

@@ -28,8 +28,9 @@ type joined struct {
 }
 
 // R23 and attack 10: an agent of each way of joining whose credential comes to its end goes on with another, in the same
-// process, with the same registration. A full run waits until the old token is good for nothing, three minutes more.
+// process, with the same registration. The test then waits until the old token has expired.
 func TestAgentsOutliveTheirFirstCredential(t *testing.T) {
+	stage.RequireFull(t, "it waits ten minutes for real tokens to expire")
 	hub, edge := stage.HubAndEdge(t)
 	hub.ExplainFailure(t)
 	require.NoError(t, hub.InstallHub(stage.Until(t, patience), map[string]any{
@@ -47,7 +48,7 @@ func TestAgentsOutliveTheirFirstCredential(t *testing.T) {
 	for _, j := range all {
 		b.awaitRenewal(t, j)
 	}
-	for _, j := range all[:stage.Reduced(t, "first credentials whose end is waited for:", 0, len(all))] {
+	for _, j := range all {
 		b.awaitEnd(t, j)
 	}
 	for _, j := range all {
