@@ -1,0 +1,77 @@
+package policy
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+)
+
+// nameRule is the default and the allowed values of a field that holds a name. An empty list allows every name.
+type nameRule struct {
+	defaultName string
+	allowed     []string
+}
+
+func (r *nameRule) add(defaultName string, allowed []string) {
+	r.defaultName = cmp.Or(r.defaultName, defaultName)
+	r.allowed = append(r.allowed, allowed...)
+}
+
+func (r nameRule) check(field, name string) error {
+	if name == "" || name == r.defaultName || len(r.allowed) == 0 || slices.Contains(r.allowed, name) {
+		return nil
+	}
+	return fmt.Errorf("disallowed %s %s: use one of %v", field, name, r.allowed)
+}
+
+// patternRule lists regular expressions, one of which a field must match. An empty list allows every value.
+type patternRule []pattern
+
+type pattern struct {
+	source, expr string
+	anchored     bool
+}
+
+func (r *patternRule) add(source string, exprs []string, anchored bool) {
+	for _, expr := range exprs {
+		*r = append(*r, pattern{source, expr, anchored})
+	}
+}
+
+var urlCredentials = regexp.MustCompile(`://[^/]*@`)
+
+// check lets an invalid pattern match nothing, so that a typo neither lifts the rule nor disables the other patterns.
+func (r patternRule) check(field, value string) error {
+	if value == "" || len(r) == 0 {
+		return nil
+	}
+	var exprs []string
+	var invalid string
+	for _, p := range r {
+		matched, err := p.match(value)
+		if matched {
+			return nil
+		}
+		if err != nil {
+			invalid = fmt.Sprintf("; fix the invalid pattern in %s: %v", p.source, err)
+		}
+		exprs = append(exprs, p.expr)
+	}
+	return fmt.Errorf("disallowed %s %s: it must match one of %v%s", field, urlCredentials.ReplaceAllString(value, "://***@"), exprs, invalid)
+}
+
+func (p pattern) match(value string) (bool, error) {
+	if p.expr == value {
+		return true, nil
+	}
+	re, err := regexp.Compile(p.expr)
+	if err != nil {
+		return false, err
+	}
+	if !p.anchored {
+		return re.MatchString(value), nil
+	}
+	re.Longest()
+	return re.FindString(value) == value, nil
+}
