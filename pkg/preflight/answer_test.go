@@ -27,8 +27,8 @@ func TestWhatIsNoAPIServer(t *testing.T) {
 		"an upset gateway": {func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }, "502"},
 		"too many":         {func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTooManyRequests) }, "429"},
 		"a redirect": {func(w http.ResponseWriter, r *http.Request) {
-			http.Redirect(w, r, "https://user:"+secretText+"@169.254.169.254/latest?token="+secretText, http.StatusFound)
-		}, "redirect (302) to https://169.254.169.254/latest, and none is followed"},
+			http.Redirect(w, r, "https://user:"+secretText+"@127.0.0.1:1/latest?token="+secretText, http.StatusFound)
+		}, "redirect (302) to https://127.0.0.1:1/latest, and none is followed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			server := newAPI(t, ca.pair(t, young, "127.0.0.1"), func(a *api) {
