@@ -1182,6 +1182,19 @@ spec:
                 format: int64
                 nullable: true
                 type: integer
+              valuesFromHash:
+                description: A hash of the helm.valuesFrom data that was applied last.
+                  The agent redeploys the bundle when that data changes.
+                maxLength: 256
+                type: string
+              warnings:
+                description: What the last deployment skipped, such as files that
+                  are not Kubernetes manifests.
+                items:
+                  maxLength: 1024
+                  type: string
+                maxItems: 100
+                type: array
             type: object
         type: object
     served: true

@@ -104,6 +104,13 @@ type BundleDeploymentStatus struct {
 	ResourceCounts ResourceCounts `json:"resourceCounts,omitempty"`
 	// The downstreamResourcesGeneration that was applied last.
 	DownstreamResourcesGeneration int64 `json:"downstreamResourcesGeneration,omitempty"`
+	// A hash of the helm.valuesFrom data that was applied last. The agent redeploys the bundle when that data changes.
+	// +kubebuilder:validation:MaxLength=256
+	ValuesFromHash string `json:"valuesFromHash,omitempty"`
+	// What the last deployment skipped, such as files that are not Kubernetes manifests.
+	// +kubebuilder:validation:MaxItems=100
+	// +kubebuilder:validation:items:MaxLength=1024
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // BundleDeploymentDisplay is a bundle deployment in words.

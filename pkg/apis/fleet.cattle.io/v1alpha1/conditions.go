@@ -14,6 +14,13 @@ const (
 	// BundleDeploymentConditionMonitored is False when the agent could not judge the resources.
 	BundleDeploymentConditionMonitored = "Monitored"
 
+	// BundleDeploymentReasonRetrying marks a failure that the agent retries with backoff.
+	BundleDeploymentReasonRetrying = "Retrying"
+	// BundleDeploymentReasonQuarantined marks a bundle that is held back because the agent repeatedly crashed on it.
+	BundleDeploymentReasonQuarantined = "Quarantined"
+	// BundleDeploymentReasonDriftCorrectionFailed marks a Ready condition whose message is the error of drift correction.
+	BundleDeploymentReasonDriftCorrectionFailed = "DriftCorrectionFailed"
+
 	// ClusterConditionReady is True when all bundles of the cluster are ready.
 	ClusterConditionReady = "Ready"
 	// ClusterConditionProcessed is False when the hub could not prepare or count the cluster.
