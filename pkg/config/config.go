@@ -75,6 +75,8 @@ type Config struct {
 	ClusterOnDelete                 string                        `json:"clusterOnDelete,omitempty"`
 	// ClusterOnDeleteTimeout is how long a deleted Cluster waits for what is to be removed from its cluster.
 	ClusterOnDeleteTimeout metav1.Duration `json:"clusterOnDeleteTimeout,omitempty"`
+	// MaxRemoved is the default of a Bundle's rolloutStrategy.maxRemoved. Nil is unlimited.
+	MaxRemoved *intstr.IntOrString `json:"maxRemoved,omitempty"`
 }
 
 // Bootstrap says how the hub registers itself. An empty Namespace, or "-", turns it off.

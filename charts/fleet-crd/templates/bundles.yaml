@@ -540,6 +540,16 @@ spec:
                       default.
                     nullable: true
                     type: integer
+                  maxRemoved:
+                    anyOf:
+                    - type: integer
+                    - type: string
+                    description: |-
+                      How many clusters a targeting change may uninstall the bundle from without confirmation: a number, or a
+                      percentage of the clusters that have it. Defaults to the hub's maxRemoved setting, which is unlimited.
+                    maximum: 2147483647
+                    minimum: -2147483648
+                    x-kubernetes-int-or-string: true
                   maxUnavailable:
                     anyOf:
                     - type: integer
@@ -1365,6 +1375,11 @@ spec:
                     nullable: true
                     type: string
                 type: object
+              doNotDeployMode:
+                description: |-
+                  Which matching targets can exclude a cluster with doNotDeploy: FirstMatch or AnyMatch. The annotation
+                  fleet.cattle.io/do-not-deploy-mode changes it.
+                type: string
               maxUnavailable:
                 description: How many clusters may be unavailable.
                 type: integer

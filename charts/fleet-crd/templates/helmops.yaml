@@ -574,6 +574,16 @@ spec:
                       default.
                     nullable: true
                     type: integer
+                  maxRemoved:
+                    anyOf:
+                    - type: integer
+                    - type: string
+                    description: |-
+                      How many clusters a targeting change may uninstall the bundle from without confirmation: a number, or a
+                      percentage of the clusters that have it. Defaults to the hub's maxRemoved setting, which is unlimited.
+                    maximum: 2147483647
+                    minimum: -2147483648
+                    x-kubernetes-int-or-string: true
                   maxUnavailable:
                     anyOf:
                     - type: integer

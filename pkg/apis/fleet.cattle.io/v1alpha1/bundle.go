@@ -128,6 +128,9 @@ type BundleStatus struct {
 	ObservedGeneration int64 `json:"observedGeneration"`
 	// A digest of the resources that the current deployments were made from.
 	ResourcesSHA256Sum string `json:"resourcesSha256Sum,omitempty"`
+	// Which matching targets can exclude a cluster with doNotDeploy: FirstMatch or AnyMatch. The annotation
+	// fleet.cattle.io/do-not-deploy-mode changes it.
+	DoNotDeployMode string `json:"doNotDeployMode,omitempty"`
 }
 
 // BundleDisplay is a bundle in words.

@@ -28,6 +28,9 @@ type RolloutStrategy struct {
 	// The partitions, in the order of the rollout. Clusters that belong to none of them come last, together.
 	// +nullable
 	Partitions []Partition `json:"partitions,omitempty"`
+	// How many clusters a targeting change may uninstall the bundle from without confirmation: a number, or a
+	// percentage of the clusters that have it. Defaults to the hub's maxRemoved setting, which is unlimited.
+	MaxRemoved *intstr.IntOrString `json:"maxRemoved,omitempty"`
 }
 
 // Partition is a group of clusters in a rollout.

@@ -2869,6 +2869,11 @@ func (in *RolloutStrategy) DeepCopyInto(out *RolloutStrategy) {
 			(*in)[i].DeepCopyInto(&(*out)[i])
 		}
 	}
+	if in.MaxRemoved != nil {
+		in, out := &in.MaxRemoved, &out.MaxRemoved
+		*out = new(intstr.IntOrString)
+		**out = **in
+	}
 	return
 }
 
