@@ -65,14 +65,14 @@ func decodeData(resource fleet.BundleResource, left int) ([]byte, error) {
 		return nil, err
 	}
 	if resource.Encoding == EncodingPlain {
-		if len(resource.Content) > left {
-			return nil, &TooLargeError{What: "the bundle, unpacked,", Size: MaxFileBytes - left + len(resource.Content), Limit: MaxFileBytes}
-		}
-		return []byte(resource.Content), nil
+		return withinLimit([]byte(resource.Content), left)
 	}
 	packed, err := base64.StdEncoding.DecodeString(resource.Content)
 	if err != nil {
 		return nil, fmt.Errorf("decoding base64: %w", err)
+	}
+	if resource.Encoding == EncodingBase64 {
+		return withinLimit(packed, left)
 	}
 	data, err := unpack(packed, left)
 	if tooLarge := (*TooLargeError)(nil); errors.As(err, &tooLarge) {
@@ -80,6 +80,13 @@ func decodeData(resource fleet.BundleResource, left int) ([]byte, error) {
 	}
 	if err != nil {
 		return nil, fmt.Errorf("unpacking gzip: %w", err)
+	}
+	return data, nil
+}
+
+func withinLimit(data []byte, left int) ([]byte, error) {
+	if len(data) > left {
+		return nil, &TooLargeError{What: "the bundle, unpacked,", Size: MaxFileBytes - left + len(data), Limit: MaxFileBytes}
 	}
 	return data, nil
 }

@@ -19,6 +19,8 @@ const maxID = 63
 const (
 	// EncodingPlain is text as it is.
 	EncodingPlain = ""
+	// EncodingBase64 is base64 without compression.
+	EncodingBase64 = "base64"
 	// EncodingGzip is the base64 form of a gzip stream.
 	EncodingGzip = "base64+gz"
 )
@@ -86,8 +88,8 @@ func (m *Manifest) Resources() []fleet.BundleResource {
 
 func checkEncoding(encoding string) error {
 	switch encoding {
-	case EncodingPlain, EncodingGzip:
+	case EncodingPlain, EncodingBase64, EncodingGzip:
 		return nil
 	}
-	return fmt.Errorf("the encoding %s is not known: leave it empty for plain text, or use %s", printable(encoding), EncodingGzip)
+	return fmt.Errorf("the encoding %s is not known: leave it empty for plain text, or use %s or %s", printable(encoding), EncodingBase64, EncodingGzip)
 }

@@ -74,7 +74,7 @@ func TestABundleMayHaveNoResources(t *testing.T) {
 
 func TestUnknownEncodingIsRefusedWithTheResourcesName(t *testing.T) {
 	_, err := New([]fleet.BundleResource{{Name: "ok"}, {Name: "bad\x1b", Encoding: "zip"}})
-	require.EqualError(t, err, `spec.resources[1] ("bad\x1b"): the encoding "zip" is not known: leave it empty for plain text, or use base64+gz`)
+	require.EqualError(t, err, `spec.resources[1] ("bad\x1b"): the encoding "zip" is not known: leave it empty for plain text, or use base64 or base64+gz`)
 }
 
 func TestAManifestDoesNotChangeWithWhatItWasMadeOf(t *testing.T) {

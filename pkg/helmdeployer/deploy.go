@@ -28,6 +28,7 @@ type operation struct {
 	records         *history.Records
 	config          *action.Configuration
 	bundle          *render.Bundle
+	rendered        *render.Result
 	values          map[string]any
 	// others are releases of this bundle under other names, which go once this one is deployed.
 	others []Deployed
@@ -126,7 +127,10 @@ func (op *operation) openBundle() error {
 		in.Fetched = fetched
 	}
 	var err error
-	if op.bundle, err = render.Prepare(in); err != nil || op.job.helm().SkipSchemaValidation {
+	if op.bundle, err = render.Prepare(in); err != nil {
+		return err
+	}
+	if err := op.bundle.Resolve(op.values); err != nil || op.job.helm().SkipSchemaValidation {
 		return err
 	}
 	return checkValues(op.ctx, op.bundle.Chart, op.values)

@@ -3,8 +3,8 @@ package helmdeployer
 import (
 	"context"
 	"fmt"
+	"slices"
 
-	"helm.sh/helm/v3/pkg/action"
 	"helm.sh/helm/v3/pkg/chartutil"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
@@ -24,6 +24,8 @@ type RenderInput struct {
 	APIVersions []string
 	// Kinds says which kinds have namespaces, besides the built-in ones and those that the bundle defines.
 	Kinds render.Scopes
+	// Warn, if set, is called with each warning about skipped input.
+	Warn func(string)
 }
 
 // Render makes the objects of a bundle without a cluster, in the order in which they would be applied; the definitions of
@@ -34,27 +36,30 @@ func Render(ctx context.Context, in RenderInput) ([]*unstructured.Unstructured, 
 	}
 	d := &Deployer{cfg: Config{Namespace: in.AgentNamespace, Scope: in.Scope}}
 	op := &operation{d: d, ctx: ctx, job: in.Job, namespace: Namespace(in.Options), name: ReleaseName(in.Name, in.Options)}
-	op.values = map[string]any{}
-	if in.Options.Helm != nil && in.Options.Helm.Values != nil {
-		op.values = mergeValues(op.values, in.Options.Helm.Values.DeepCopy().Data)
+	var err error
+	if op.values, err = inlineValues(in.Options.Helm); err != nil {
+		return nil, err
 	}
 	if err := op.openBundle(); err != nil {
 		return nil, err
 	}
-	install, err := offlineInstall(op, in)
+	objects := render.ChartCRDs(op.bundle.Chart)
+	capabilities, err := offlineCapabilities(in, objects)
 	if err != nil {
 		return nil, err
 	}
-	rendered, err := install.RunWithContext(ctx, op.bundle.Chart, op.values)
+	finish := op.finish()
+	finish.Scopes, finish.Accept = scopes{in.Kinds}, nil
+	rendered, err := finish.Render(render.Context{Release: op.releaseOptions(), Capabilities: capabilities, Values: op.values})
 	if err != nil {
 		return nil, fmt.Errorf("rendering bundle %s: %w", in.Name, err)
 	}
-	objects := render.ChartCRDs(op.bundle.Chart)
-	more, err := render.Decode([]byte(rendered.Manifest))
-	if err != nil {
-		return nil, fmt.Errorf("rendering bundle %s: %w", in.Name, err)
+	if in.Warn != nil {
+		for _, warning := range rendered.Warnings {
+			in.Warn(warning)
+		}
 	}
-	objects = append(objects, more...)
+	objects = append(objects, rendered.Objects...)
 	for _, hook := range rendered.Hooks {
 		more, err := render.Decode([]byte(hook.Manifest))
 		if err != nil {
@@ -65,23 +70,22 @@ func Render(ctx context.Context, in RenderInput) ([]*unstructured.Unstructured, 
 	return objects, nil
 }
 
-func offlineInstall(op *operation, in RenderInput) (*action.Install, error) {
-	finish := op.finish()
-	finish.Scopes, finish.Accept = scopes{in.Kinds}, nil
-	install := action.NewInstall(&action.Configuration{Log: debug})
-	install.ClientOnly, install.DryRun = true, true
-	install.ReleaseName, install.Namespace = op.name, op.namespace
-	install.SkipCRDs = true
-	install.EnableDNS = false
-	install.SkipSchemaValidation = true // see checkValues
-	install.PostRenderer = finish
-	install.APIVersions = in.APIVersions
+// offlineCapabilities includes the chart's CRDs, which an agent installs before it renders.
+func offlineCapabilities(in RenderInput, crds []*unstructured.Unstructured) (*chartutil.Capabilities, error) {
+	capabilities := chartutil.DefaultCapabilities.Copy()
+	capabilities.APIVersions = slices.Concat(capabilities.APIVersions, in.APIVersions)
+	for _, crd := range crds {
+		for _, defined := range render.Defined(crd) {
+			version := defined.Kind.GroupVersion().String()
+			capabilities.APIVersions = append(capabilities.APIVersions, version, version+"/"+defined.Kind.Kind)
+		}
+	}
 	if in.KubeVersion != "" {
 		version, err := chartutil.ParseKubeVersion(in.KubeVersion)
 		if err != nil {
 			return nil, fmt.Errorf("version %.40q of Kubernetes: %w", in.KubeVersion, err)
 		}
-		install.KubeVersion = version
+		capabilities.KubeVersion = *version
 	}
-	return install, nil
+	return capabilities, nil
 }

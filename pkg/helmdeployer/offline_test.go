@@ -8,6 +8,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/content"
+	"github.com/rancher/fleet/pkg/userfile"
 )
 
 // B19: a chart is rendered for the version that is asked for.
@@ -38,7 +39,7 @@ func TestBundlesAreRenderedWithoutACluster(t *testing.T) {
 
 func TestValuesAreMergedInOrder(t *testing.T) {
 	under := map[string]any{"a": map[string]any{"b": 1, "c": 2}, "l": []any{1}, "x": 1}
-	got := mergeValues(under, map[string]any{"a": map[string]any{"c": 3, "d": nil}, "l": []any{2}, "x": map[string]any{"y": 1}})
+	got := userfile.MergeValues(under, map[string]any{"a": map[string]any{"c": 3, "d": nil}, "l": []any{2}, "x": map[string]any{"y": 1}})
 	assert.Equal(t, map[string]any{"a": map[string]any{"b": 1, "c": 3, "d": nil}, "l": []any{2}, "x": map[string]any{"y": 1}}, got)
 	assert.Equal(t, 2, under["a"].(map[string]any)["c"], "what is given stays as it is")
 }

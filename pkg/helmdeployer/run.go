@@ -23,6 +23,9 @@ func (op *operation) run() (*release.Release, error) {
 	op.config.Releases.MaxHistory = op.maxHistory()
 	var done *release.Release
 	var err error
+	if op.rendered, err = op.render(); err != nil {
+		return nil, fmt.Errorf("release %s/%s: %w", op.namespace, op.name, err)
+	}
 	if op.isInstall() {
 		done, err = op.install()
 	} else {
@@ -56,11 +59,10 @@ func (op *operation) install() (*release.Release, error) {
 	install.Replace = true
 	install.TakeOwnership = helm.TakeOwnership || op.job.Agent || len(op.others) > 0
 	install.Wait, install.WaitForJobs, install.Timeout = op.waits(), helm.WaitForJobs, op.timeout()
-	install.EnableDNS, install.SkipSchemaValidation = !helm.DisableDNS, true // see checkValues
 	// Ours are made by makeWay, also where a release is upgraded.
 	install.SkipCRDs = true
-	install.PostRenderer = op.finish()
-	return install.RunWithContext(context.Background(), op.bundle.Chart, op.values)
+	install.PostRenderer = op.rendered
+	return install.RunWithContext(context.Background(), op.rendered.Placeholder, op.values)
 }
 
 func (op *operation) upgrade() (*release.Release, error) {
@@ -69,9 +71,8 @@ func (op *operation) upgrade() (*release.Release, error) {
 	upgrade.Namespace, upgrade.MaxHistory = op.namespace, op.maxHistory()
 	upgrade.ResetValues, upgrade.TakeOwnership = true, true
 	upgrade.Wait, upgrade.WaitForJobs, upgrade.Timeout = op.waits(), helm.WaitForJobs, op.timeout()
-	upgrade.EnableDNS, upgrade.SkipSchemaValidation = !helm.DisableDNS, true // see checkValues
-	upgrade.PostRenderer = op.finish()
-	return upgrade.RunWithContext(context.Background(), op.name, op.bundle.Chart, op.values)
+	upgrade.PostRenderer = op.rendered
+	return upgrade.RunWithContext(context.Background(), op.name, op.rendered.Placeholder, op.values)
 }
 
 func (op *operation) finish() *render.Finish {

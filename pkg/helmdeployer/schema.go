@@ -15,6 +15,7 @@ import (
 
 	"github.com/rancher/fleet/pkg/helmdeployer/cluster"
 	"github.com/rancher/fleet/pkg/helmdeployer/fetch"
+	"github.com/rancher/fleet/pkg/helmdeployer/render"
 )
 
 const (
@@ -24,6 +25,8 @@ const (
 	maxReferences, maxReferenced = 128, 16 << 20
 )
 
+var errInvalidValues = errors.New("the values do not meet it (correct them, or set helm.skipSchemaValidation)")
+
 // checkValues holds values to the schemas of a chart and of the charts in it that are switched on. Helm is never left to do
 // that: for a reference it reads any file of the machine, such as the agent's own token, and dials any address, such as that of a
 // cloud's metadata.
@@ -31,33 +34,21 @@ func checkValues(ctx context.Context, c *helmchart.Chart, values map[string]any)
 	if !hasSchema(c) {
 		return nil
 	}
-	c = scratchCopy(c)
-	if err := chartutil.ProcessDependenciesWithMerge(c, values); err != nil {
-		return fmt.Errorf("dependencies of chart %.120q: %w", c.Name(), err)
-	}
 	effective, err := chartutil.CoalesceValues(c, values)
 	if err != nil {
 		return fmt.Errorf("values of chart %.120q: %w", c.Name(), err)
 	}
-	return (&references{ctx: ctx, fetched: map[string]any{}}).checkTree(c, effective)
+	// Helm 3 validates with null defaults and Helm 4 without. Charts written for either must install.
+	r := &references{ctx: ctx, fetched: map[string]any{}}
+	if err := r.checkTree(c, effective); !errors.Is(err, errInvalidValues) {
+		return err
+	}
+	render.DropNullDefaults(c, effective, values)
+	return r.checkTree(c, effective)
 }
 
 func hasSchema(c *helmchart.Chart) bool {
 	return c.Schema != nil || slices.ContainsFunc(c.Dependencies(), hasSchema)
-}
-
-// scratchCopy has its own of all that Helm changes when it works out dependencies, which can be done to a chart only once.
-func scratchCopy(c *helmchart.Chart) *helmchart.Chart {
-	metadata := *c.Metadata
-	metadata.Dependencies = slices.Clone(metadata.Dependencies)
-	for i, declared := range metadata.Dependencies {
-		metadata.Dependencies[i] = new(*declared)
-	}
-	out := &helmchart.Chart{Metadata: &metadata, Values: c.Values, Schema: c.Schema}
-	for _, inner := range c.Dependencies() {
-		out.AddDependency(scratchCopy(inner))
-	}
-	return out
 }
 
 // references loads what the schemas of one chart refer to, each document once.
@@ -104,7 +95,7 @@ func (r *references) check(raw []byte, values map[string]any) (err error) {
 	}
 	if err := schema.Validate(values); err != nil {
 		_, findings, _ := strings.Cut(err.Error(), "\n") // the first line names ownSchema
-		return fmt.Errorf("the values do not meet it (correct them, or set helm.skipSchemaValidation):\n%s", findings)
+		return fmt.Errorf("%w:\n%s", errInvalidValues, findings)
 	}
 	return nil
 }

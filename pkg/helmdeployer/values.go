@@ -2,14 +2,16 @@ package helmdeployer
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
-	"sigs.k8s.io/yaml"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/userfile"
 )
 
 // defaultValuesKey is where values are in a ConfigMap or Secret.
@@ -18,12 +20,9 @@ const defaultValuesKey = "values.yaml"
 // values are those of the bundle, and over them those of the ConfigMaps and Secrets of the cluster that it names. They are
 // read on the bundle's behalf.
 func values(ctx context.Context, client kubernetes.Interface, options fleet.BundleDeploymentOptions) (map[string]any, error) {
-	merged := map[string]any{}
-	if options.Helm == nil {
-		return merged, nil
-	}
-	if given := options.Helm.Values.DeepCopy(); given != nil {
-		merged = mergeValues(merged, given.Data)
+	merged, err := inlineValues(options.Helm)
+	if err != nil || options.Helm == nil {
+		return merged, err
 	}
 	for i, from := range options.Helm.ValuesFrom {
 		for _, source := range sources(from, options) {
@@ -31,15 +30,35 @@ func values(ctx context.Context, client kubernetes.Interface, options fleet.Bund
 			if err != nil {
 				return nil, fmt.Errorf("helm.valuesFrom[%d]: %w", i, err)
 			}
-			more := map[string]any{}
-			if err := yaml.Unmarshal([]byte(text), &more); err != nil {
+			more, err := userfile.Values([]byte(text))
+			if errors.Is(err, userfile.ErrTooLarge) {
+				// Not wrapped: unlike a bundle that is too large, this can be fixed on the cluster.
+				return nil, fmt.Errorf("helm.valuesFrom[%d]: key %s of %s is %s", i, source.key, source, err.Error())
+			}
+			if err != nil {
 				// The decoder's message repeats what it read.
 				return nil, fmt.Errorf("helm.valuesFrom[%d]: key %s of %s is no YAML mapping", i, source.key, source)
 			}
-			merged = mergeValues(merged, more)
+			merged = userfile.MergeValues(merged, more)
 		}
 	}
 	return merged, nil
+}
+
+// inlineValues returns a copy of helm.values in which all numbers are float64, as Helm reads them from a values file.
+func inlineValues(helm *fleet.HelmOptions) (map[string]any, error) {
+	values := map[string]any{}
+	if helm == nil || helm.Values == nil || helm.Values.Data == nil {
+		return values, nil
+	}
+	encoded, err := json.Marshal(helm.Values.Data)
+	if err == nil {
+		err = json.Unmarshal(encoded, &values)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("helm.values: %w", err)
+	}
+	return values, nil
 }
 
 // source is a key of a ConfigMap or Secret.
@@ -98,21 +117,4 @@ func (s source) read(ctx context.Context, client kubernetes.Interface) (string, 
 		return string(data), nil
 	}
 	return "", fmt.Errorf("%s has no key %s", s, s.key)
-}
-
-// mergeValues lays values over others, mapping by mapping. It does not change what it is given.
-func mergeValues(under, over map[string]any) map[string]any {
-	merged := make(map[string]any, len(under)+len(over))
-	for key, value := range under {
-		merged[key] = value
-	}
-	for key, value := range over {
-		inner, isMap := value.(map[string]any)
-		below, wasMap := merged[key].(map[string]any)
-		if isMap && wasMap {
-			value = mergeValues(below, inner)
-		}
-		merged[key] = value
-	}
-	return merged
 }

@@ -27,6 +27,9 @@ type Document struct {
 	source []byte
 }
 
+// YAML returns the document's text, or nil if it was written as JSON.
+func (d Document) YAML() []byte { return d.source }
+
 // Documents returns the non-empty documents of a YAML or JSON file.
 func Documents(data []byte) ([]Document, error) {
 	text, err := Text(data)

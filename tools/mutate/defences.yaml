@@ -469,9 +469,10 @@
 
 - name: Helm follows no reference of a schema by itself
   attacks: [18, 19]
-  file: pkg/helmdeployer/run.go
-  find: 'upgrade.SkipSchemaValidation = !helm.DisableDNS, true'
-  replace: 'upgrade.SkipSchemaValidation = !helm.DisableDNS, false'
+  file: pkg/helmdeployer/render/render.go
+  find: 'const skipSchemaValidation = true'
+  replace: 'const skipSchemaValidation = false'
+  package: ./pkg/helmdeployer
   run: '^TestHelmItselfFollowsNoReference$'
 
 - name: no password can be tried against the digest of a pull secret

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"golang.org/x/sync/semaphore"
+
+	"github.com/rancher/fleet/pkg/helmdeployer/chartfile"
 )
 
 // A fetch holds all that it fetches in memory, and bundles are fetched for at the same time, as many as there are. What is
@@ -18,14 +20,14 @@ import (
 const (
 	maxIndex    = 32 << 20
 	maxChart    = 32 << 20
-	maxUnpacked = 64 << 20
+	maxUnpacked = chartfile.MaxSize
 	// small is what a fetch may receive without a turn, and smallUnpacked what its chart may become.
 	small         = 1 << 20
 	smallUnpacked = 8 * small
 	// turns is how many large fetches are under way at once.
 	turns = 2
 	// maxNested is how deep charts are looked for in charts.
-	maxNested = 5
+	maxNested = chartfile.MaxNesting
 )
 
 var (

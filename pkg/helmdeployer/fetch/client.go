@@ -71,10 +71,16 @@ func refuseLinkLocal(_, address string, _ syscall.RawConn) error {
 	if err != nil {
 		return fmt.Errorf("address %.80q cannot be read", address)
 	}
-	if ip := at.Addr().Unmap(); ip.IsLinkLocalUnicast() || ip.IsMulticast() || ip.IsUnspecified() {
+	if isRefused(at.Addr()) {
 		return errors.New("charts are not fetched from link-local addresses")
 	}
 	return nil
+}
+
+// isRefused is a variable so that tests can refuse a loopback server instead of dialing these addresses.
+var isRefused = func(ip netip.Addr) bool {
+	ip = ip.Unmap()
+	return ip.IsLinkLocalUnicast() || ip.IsMulticast() || ip.IsUnspecified()
 }
 
 func (f *fetcher) checkRedirect(req *http.Request, via []*http.Request) error {
@@ -138,17 +144,11 @@ func (f *fetcher) fromRegistry(ctx context.Context, address, version string) ([]
 }
 
 func pull(client *registry.Client, ref, version string) ([]byte, error) {
-	tag := version
-	if !isExact(version) {
-		tags, err := client.Tags(ref)
-		if err != nil {
-			return nil, fmt.Errorf("listing the versions: %w", plain(err))
-		}
-		if tag, err = registry.GetTagMatchingVersionOrConstraint(tags, version); err != nil {
-			return nil, err
-		}
+	ref, err := resolveReference(client, ref, version)
+	if err != nil {
+		return nil, err
 	}
-	result, err := client.Pull(ref+":"+tag, registry.PullOptWithChart(true))
+	result, err := client.Pull(ref, registry.PullOptWithChart(true))
 	if err != nil {
 		return nil, plain(err)
 	}

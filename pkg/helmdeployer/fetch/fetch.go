@@ -1,7 +1,6 @@
 package fetch
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -12,10 +11,10 @@ import (
 	"strings"
 
 	"helm.sh/helm/v3/pkg/chart"
-	"helm.sh/helm/v3/pkg/chart/loader"
 	"helm.sh/helm/v3/pkg/registry"
 	"helm.sh/helm/v3/pkg/repo"
-	"sigs.k8s.io/yaml"
+
+	"github.com/rancher/fleet/pkg/helmdeployer/chartfile"
 )
 
 // Access is how the repository of a chart is reached.
@@ -49,7 +48,7 @@ func Chart(ctx context.Context, source Source, access Access) (*chart.Chart, err
 	if err != nil {
 		return nil, fmt.Errorf("chart %s: %w", source, err)
 	}
-	loaded, err := loader.LoadArchive(bytes.NewReader(archive))
+	loaded, err := chartfile.LoadArchive(archive)
 	if err != nil {
 		return nil, fmt.Errorf("chart %s: %w", source, err)
 	}
@@ -128,32 +127,6 @@ func (f *fetcher) fromRepository(ctx context.Context, source Source) ([]byte, er
 		return nil, errors.New("the index of the repository names an address without TLS for the chart, though it came with TLS itself")
 	}
 	return f.get(ctx, address, f.origin.isFrom(target), maxChart)
-}
-
-// lookUp finds a chart in the index of a repository.
-func lookUp(ctx context.Context, data []byte, source Source) (*repo.ChartVersion, error) {
-	if err := parsing.Acquire(ctx, int64(len(data))); err != nil {
-		return nil, err
-	}
-	defer parsing.Release(int64(len(data)))
-	index := &repo.IndexFile{}
-	if err := yaml.Unmarshal(data, index); err != nil {
-		// What the server sent is not repeated: it may be another's secret.
-		return nil, errors.New("the index of the repository cannot be read: is this the address of a Helm repository?")
-	}
-	for _, versions := range index.Entries {
-		for _, version := range versions {
-			if version == nil || version.Metadata == nil {
-				return nil, errors.New("the index of the repository has an entry without metadata")
-			}
-		}
-	}
-	index.SortEntries()
-	found, err := index.Get(source.Chart, source.Version)
-	if err != nil {
-		return nil, fmt.Errorf("the index of the repository: %w", err)
-	}
-	return found, nil
 }
 
 // get reads a file, with the credentials if they are for its host.

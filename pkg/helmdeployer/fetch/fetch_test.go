@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -99,10 +101,8 @@ func TestWhatIsNotFetched(t *testing.T) {
 	}))
 	t.Cleanup(leading.Close)
 	for want, source := range map[string]Source{
-		"an address without TLS":                           {Repo: leading.URL, Chart: "app"},
-		"charts are not fetched from link-local addresses": {Repo: "http://169.254.169.254/latest", Chart: "app"},
-		"link-local": {Chart: "http://[fe80::1]/app.tgz"},
-		"addresses with scheme \"file\" are not fetched": {Chart: "file:///etc/passwd"},
+		"an address without TLS":                         {Repo: leading.URL, Chart: "app"},
+		"addresses with scheme \"file\" are not fetched": {Chart: "file://" + t.TempDir() + "/app.tgz"},
 		"it redirects from https":                        {Chart: downgrade.URL + "/app.tgz"},
 		"is this the address of a Helm repository?":      {Repo: plain.URL, Chart: "app"},
 	} {
@@ -111,4 +111,35 @@ func TestWhatIsNotFetched(t *testing.T) {
 		assert.NotContains(t, err.Error(), "VERY-SECRET")
 	}
 	assert.NotContains(t, Source{Repo: "https://me:VERY-SECRET@example.com?sig=VERY-SECRET", Chart: "app"}.String(), "VERY-SECRET")
+}
+
+// refuseLinkLocal only inspects the string: nothing is dialed.
+func TestLinkLocalAddressesAreRefused(t *testing.T) {
+	for _, address := range []string{"169.254.0.1:80", "[::ffff:169.254.0.1]:80", "[fe80::1%eth0]:80", "224.0.0.1:80", "0.0.0.0:80"} {
+		assert.ErrorContains(t, refuseLinkLocal("tcp", address, nil), "link-local", address)
+	}
+	for _, address := range []string{"127.0.0.1:80", "10.0.0.1:443", "[2001:db8::1]:443"} {
+		assert.NoError(t, refuseLinkLocal("tcp", address, nil), address)
+	}
+}
+
+func TestEveryConnectionChecksItsAddress(t *testing.T) {
+	refused := listen(t, func(http.ResponseWriter, *http.Request) { t.Error("the refused server received a request") })
+	redirect := listen(t, http.RedirectHandler(refused.URL, http.StatusFound).ServeHTTP)
+	original := isRefused
+	t.Cleanup(func() { isRefused = original })
+	var allowed atomic.Int32
+	isRefused = func(netip.Addr) bool { return allowed.Add(-1) < 0 }
+
+	access := Access{InsecureSkipTLSVerify: true}
+	for _, source := range []Source{{Repo: refused.URL, Chart: "app"}, {Chart: refused.URL + "/app.tgz"}, {Repo: refused.asOCI() + "/app"}} {
+		_, err := Chart(t.Context(), source, access)
+		assert.ErrorContains(t, err, "link-local", source)
+	}
+	_, err := Document(t.Context(), refused.URL)
+	assert.ErrorContains(t, err, "link-local")
+
+	allowed.Store(1)
+	_, err = Chart(t.Context(), Source{Chart: redirect.URL}, access)
+	assert.ErrorContains(t, err, "link-local", "after a redirect")
 }

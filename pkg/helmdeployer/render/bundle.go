@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"helm.sh/helm/v3/pkg/chart"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/content"
@@ -32,8 +33,17 @@ type Input struct {
 type Bundle struct {
 	// Chart renders what is a template. It has the annotations; plain manifests are not in it.
 	Chart *chart.Chart
-	// plain are manifests that are taken as they are.
-	plain []content.File
+	// Warnings name the files and subcharts that are skipped.
+	Warnings []string
+	// plain are the objects of plain manifests, and sources their file names.
+	plain   []*unstructured.Unstructured
+	sources map[*unstructured.Unstructured]string
+	// skipped are the files that are not deployed, or only in part.
+	skipped []content.File
+	// generatedChart is set if the bundle has no chart of its own.
+	generatedChart bool
+	// ignoresKustomization is set by keepUpstreamStyle.
+	ignoresKustomization bool
 	// kustomize is the folder that kustomize runs in, over all files; nil means it does not run.
 	kustomize *kustomization
 }
@@ -87,6 +97,7 @@ func Prepare(in Input) (*Bundle, error) {
 	if err := annotate(b.Chart, in.Annotations); err != nil {
 		return nil, err
 	}
+	mapHelm4Functions(b.Chart)
 	return b, nil
 }
 
@@ -110,15 +121,13 @@ func (b *Bundle) findChart(files []content.File, in Input) (err error) {
 	if helm := in.Options.Helm; helm != nil && helm.Chart != "" && b.kustomize == nil {
 		return fmt.Errorf("helm.chart names %.120q, and the bundle has no Chart.yaml there", helm.Chart)
 	}
-	templates, plain := manifests(files)
+	var templates []content.File
 	if b.kustomize == nil {
-		b.plain = plain
-	} else {
-		templates = nil
+		if templates, err = b.readPlain(files); err != nil {
+			return err
+		}
 	}
-	if b.kustomize == nil && len(templates)+len(plain) == 0 {
-		return errors.New("the bundle has no manifest: no .yaml, .yml or .json file, no Chart.yaml and no kustomization.yaml")
-	}
+	b.generatedChart = true
 	b.Chart, err = makeChart(templates, in)
 	return err
 }
@@ -135,7 +144,7 @@ func chartFolder(files []content.File, helm *fleet.HelmOptions) (folder string, 
 	}
 	candidates := []string{""}
 	if helm != nil && helm.Chart != "" || helm != nil && helm.Repo != "" {
-		candidates = []string{FetchedFolder(helm)}
+		candidates = packedFolders(files, FetchedFolder(helm))
 		if helm.Repo == "" && !IsRemote(helm.Chart) {
 			candidates = append(candidates, slashed(path.Clean(helm.Chart)))
 		}
@@ -146,6 +155,17 @@ func chartFolder(files []content.File, helm *fleet.HelmOptions) (folder string, 
 		}
 	}
 	return "", false
+}
+
+// packedFolders returns where a packed chart may be: in its folder, or one level down, as in the chart's archive.
+func packedFolders(files []content.File, root string) []string {
+	folders := []string{root}
+	for _, file := range files {
+		if matches, _ := path.Match(root+"*/"+chartFile, file.Name); matches { // the pattern is valid
+			folders = append(folders, strings.TrimSuffix(file.Name, chartFile))
+		}
+	}
+	return folders
 }
 
 // FetchedFolder is where a chart lies that was fetched when the bundle was made.
@@ -161,33 +181,6 @@ func slashed(folder string) string {
 	return folder + "/"
 }
 
-// manifests picks what plain manifests are, and which of them are templates.
-func manifests(files []content.File) (templates, plain []content.File) {
-	foreign := foreignFolders(files)
-	for _, file := range files {
-		if isTemplate(file.Name) {
-			templates = append(templates, file)
-			continue
-		}
-		if isManifest(file.Name) && !isBelow(file.Name, foreign) {
-			plain = append(plain, file)
-		}
-	}
-	return templates, plain
-}
-
-// foreignFolders are those below the root that are a bundle or a chart of their own, and those of overlays.
-func foreignFolders(files []content.File) []string {
-	folders := []string{overlayDir, fetchedDir}
-	for _, file := range files {
-		folder, name := path.Split(file.Name)
-		if folder != "" && (name == chartFile || isBundleFile(name)) {
-			folders = append(folders, folder)
-		}
-	}
-	return folders
-}
-
 func isBelow(name string, folders []string) bool {
 	for _, folder := range folders {
 		if strings.HasPrefix(name, folder) {
@@ -198,11 +191,6 @@ func isBelow(name string, folders []string) bool {
 }
 
 func isTemplate(name string) bool { return strings.HasPrefix(name, "templates/") }
-
-func isManifest(name string) bool {
-	base := path.Base(name)
-	return !isBundleFile(base) && !isKustomization(base) && isYAML(base)
-}
 
 func isYAML(name string) bool {
 	switch path.Ext(name) {

@@ -1,16 +1,21 @@
 package render
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 
 	"helm.sh/helm/v3/pkg/chart"
 	"helm.sh/helm/v3/pkg/chart/loader"
+	"helm.sh/helm/v3/pkg/chartutil"
 
 	"github.com/rancher/fleet/pkg/content"
+	"github.com/rancher/fleet/pkg/helmdeployer/chartfile"
+	"github.com/rancher/fleet/pkg/userfile"
 )
 
 // commitDigits is how much of a commit is in the version of a chart.
@@ -28,7 +33,7 @@ func loadChart(files []content.File, folder string) (*chart.Chart, error) {
 			inside = append(inside, &loader.BufferedFile{Name: name, Data: file.Data})
 		}
 	}
-	loaded, err := loader.LoadFiles(inside)
+	loaded, err := chartfile.Load(inside)
 	if err != nil {
 		return nil, fmt.Errorf("the chart in %q of the bundle: %w", "/"+folder, err)
 	}
@@ -42,13 +47,59 @@ func makeChart(templates []content.File, in Input) (*chart.Chart, error) {
 		Name:       path.Base(in.Name),
 		Version:    chartVersion(in.ManifestID, in.Commit),
 	}}
-	for _, file := range templates {
-		made.Templates = append(made.Templates, &chart.File{Name: file.Name, Data: file.Data})
+	var err error
+	if made.Templates, err = chartTemplates(templates); err != nil {
+		return nil, err
 	}
 	if err := made.Validate(); err != nil {
 		return nil, fmt.Errorf("a chart for bundle %.120q: %w", in.Name, err)
 	}
 	return made, nil
+}
+
+func chartTemplates(files []content.File) (templates []*chart.File, err error) {
+	for _, file := range files {
+		data := bytes.TrimPrefix(file.Data, []byte("\uFEFF"))
+		if userfile.IsUTF16(data) {
+			if data, err = userfile.Text(data); err != nil {
+				return nil, fmt.Errorf("%s: %w", file.Name, err)
+			}
+		}
+		templates = append(templates, &chart.File{Name: file.Name, Data: data})
+	}
+	return templates, nil
+}
+
+// Resolve removes the subcharts that the values disable, applies aliases and imported values, and checks the crds folders of
+// what remains. Call it once.
+func (b *Bundle) Resolve(values map[string]any) error {
+	if err := chartutil.ProcessDependenciesWithMerge(b.Chart, values); err != nil {
+		return fmt.Errorf("dependencies of chart %.120q: %w", b.Chart.Name(), err)
+	}
+	b.warnMissingSubcharts(b.Chart)
+	var budget userfile.Budget
+	for _, crd := range b.Chart.CRDObjects() {
+		err := checkSize(&budget, crd.File.Data)
+		if err == nil {
+			_, err = Decode(crd.File.Data)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", crd.Filename, err)
+		}
+	}
+	return nil
+}
+
+// warnMissingSubcharts only warns, because helm.disableDependencyUpdate leaves them out on purpose.
+func (b *Bundle) warnMissingSubcharts(c *chart.Chart) {
+	for _, declared := range c.Metadata.Dependencies {
+		if !slices.ContainsFunc(c.Dependencies(), func(subchart *chart.Chart) bool { return subchart.Name() == declared.Name }) {
+			b.warnf("skipped dependency %.80q of chart %.80q: it is not in the charts folder; run helm dependency update", declared.Name, c.Name())
+		}
+	}
+	for _, subchart := range c.Dependencies() {
+		b.warnMissingSubcharts(subchart)
+	}
 }
 
 func chartVersion(manifestID, commit string) string {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"sigs.k8s.io/yaml"
+	"github.com/rancher/fleet/pkg/userfile"
 )
 
 // Kustomize follows addresses: it fetches files by HTTP and runs git for folders, past the file system that it is given.
@@ -30,15 +30,25 @@ func (k *kustomization) check() error {
 		if !isKustomization(path.Base(file.Name)) {
 			continue
 		}
-		var fields map[string]any
-		if err := yaml.Unmarshal(file.Data, &fields); err != nil {
-			return fmt.Errorf("%s: YAML parse error: %w", file.Name, err)
-		}
-		if err := k.checkFields(path.Dir(file.Name), fields); err != nil {
+		if err := k.checkFile(path.Dir(file.Name), file.Data); err != nil {
 			return fmt.Errorf("%s: %w", file.Name, err)
 		}
 	}
 	return nil
+}
+
+func (k *kustomization) checkFile(folder string, data []byte) error {
+	if err := checkSize(&k.budget, data); err != nil {
+		return err
+	}
+	var fields map[string]any
+	if err := userfile.Unmarshal(data, &fields); err != nil {
+		return err
+	}
+	if err := k.scan(folder, fields); err != nil {
+		return err
+	}
+	return k.checkFields(folder, fields)
 }
 
 func (k *kustomization) checkFields(folder string, fields map[string]any) error {
@@ -101,6 +111,9 @@ func (k *kustomization) checkPlugins(folder string, value any) error {
 		for _, object := range objects {
 			if object.GetAPIVersion() != "builtin" {
 				return fmt.Errorf("%s is no built-in plugin, and no others are run", describe(object))
+			}
+			if err := k.scan(folder, object.Object); err != nil {
+				return err
 			}
 			if err := checkNames(object.Object, ""); err != nil {
 				return err

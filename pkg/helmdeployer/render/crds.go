@@ -43,8 +43,8 @@ func Defined(object *unstructured.Unstructured) []Kind {
 	return kinds
 }
 
-// ChartCRDs are the definitions in the crds folder of a chart. What cannot be read is left out: it fails when it is
-// installed, with a message.
+// ChartCRDs are the definitions in the crds folder of a chart. What cannot be read is left out: Bundle.Resolve
+// reports it.
 func ChartCRDs(c *chart.Chart) []*unstructured.Unstructured {
 	if c == nil {
 		return nil

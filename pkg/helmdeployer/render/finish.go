@@ -1,7 +1,7 @@
 package render
 
 import (
-	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/userfile"
 )
 
 const (
@@ -31,7 +32,7 @@ type Scopes interface {
 	Namespaced(kind schema.GroupVersionKind) (bool, error)
 }
 
-// Finish is what is done to a bundle's objects after the chart is rendered. It is a post-renderer of Helm.
+// Finish is what is done to a bundle's objects after the chart is rendered.
 type Finish struct {
 	Bundle *Bundle
 	// SetID is the set that the objects are marked with.
@@ -47,43 +48,28 @@ type Finish struct {
 	Accept func([]*unstructured.Unstructured) error
 }
 
-// Run takes what the chart rendered and returns what is to be applied.
-func (f *Finish) Run(rendered *bytes.Buffer) (*bytes.Buffer, error) {
-	objects, err := Decode(rendered.Bytes())
-	if err != nil {
-		return nil, fmt.Errorf("what the chart rendered: %w", err)
-	}
-	objects, err = f.Objects(objects)
-	if err != nil {
-		return nil, err
-	}
-	if f.Accept != nil {
-		if err := f.Accept(objects); err != nil {
-			return nil, err
-		}
-	}
-	manifest, err := Encode(objects)
-	if err != nil {
-		return nil, err
-	}
-	return bytes.NewBuffer(manifest), nil
-}
-
 // Objects completes what the chart rendered, in the order in which it is applied.
 func (f *Finish) Objects(objects []*unstructured.Unstructured) ([]*unstructured.Unstructured, error) {
-	var err error
+	objects, err := f.collect(objects)
+	if err != nil {
+		return nil, err
+	}
+	return f.finalize(objects)
+}
+
+// collect runs kustomize over what the chart rendered, or adds the plain manifests to it.
+func (f *Finish) collect(objects []*unstructured.Unstructured) ([]*unstructured.Unstructured, error) {
+	if objects = slices.Concat(objects, f.Bundle.plain); len(objects) > userfile.MaxObjects {
+		return nil, fmt.Errorf("the bundle is %w: more than %d objects", userfile.ErrTooLarge, userfile.MaxObjects)
+	}
 	if f.Bundle.kustomize != nil {
-		if objects, err = f.Bundle.kustomize.run(objects); err != nil {
-			return nil, err
-		}
+		return f.Bundle.kustomize.run(objects)
 	}
-	for _, file := range f.Bundle.plain {
-		more, err := Decode(file.Data)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", file.Name, err)
-		}
-		objects = append(objects, more...)
-	}
+	return objects, nil
+}
+
+// finalize sets namespaces and labels, removes duplicates and sorts.
+func (f *Finish) finalize(objects []*unstructured.Unstructured) (_ []*unstructured.Unstructured, err error) {
 	if err := f.place(objects); err != nil {
 		return nil, err
 	}
@@ -179,14 +165,10 @@ func (e *ClusterScopedError) Error() string {
 
 // unique leaves out what is there twice in the same form. Two forms of one object are an error.
 func unique(objects []*unstructured.Unstructured) ([]*unstructured.Unstructured, error) {
-	type key struct {
-		schema.GroupKind
-		namespace, name string
-	}
-	seen := map[key]*unstructured.Unstructured{}
+	seen := map[objectKey]*unstructured.Unstructured{}
 	kept := objects[:0:0]
 	for _, object := range objects {
-		id := key{object.GroupVersionKind().GroupKind(), object.GetNamespace(), object.GetName()}
+		id := keyOf(object, "")
 		first, twice := seen[id]
 		switch {
 		case !twice:
@@ -201,20 +183,16 @@ func unique(objects []*unstructured.Unstructured) ([]*unstructured.Unstructured,
 
 // Sort puts objects in the order in which they are applied: what others need comes first.
 func Sort(objects []*unstructured.Unstructured) {
-	rank := make(map[string]int, len(releaseutil.InstallOrder))
-	for i, kind := range releaseutil.InstallOrder {
-		rank[kind] = i + 1
-	}
-	slices.SortStableFunc(objects, func(a, b *unstructured.Unstructured) int {
-		first, second := rank[a.GetKind()], rank[b.GetKind()]
-		switch {
-		case first == 0 && second == 0:
-			return strings.Compare(a.GetKind(), b.GetKind())
-		case first == 0:
-			return 1
-		case second == 0:
-			return -1
+	slices.SortStableFunc(objects, func(a, b *unstructured.Unstructured) int { return compareKinds(a.GetKind(), b.GetKind()) })
+}
+
+// compareKinds follows Helm's install order. Other kinds come last, by name.
+func compareKinds(a, b string) int {
+	rank := func(kind string) int {
+		if i := slices.Index(releaseutil.InstallOrder, kind); i >= 0 {
+			return i
 		}
-		return first - second
-	})
+		return len(releaseutil.InstallOrder)
+	}
+	return cmp.Or(rank(a)-rank(b), strings.Compare(a, b))
 }

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"strings"
@@ -14,6 +15,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/content"
+	"github.com/rancher/fleet/pkg/userfile"
 )
 
 const (
@@ -32,6 +34,9 @@ type kustomization struct {
 	// name is that of the kustomization file in it.
 	name  string
 	files []content.File
+	// manifests are the files that kustomize parses, and budget counts kustomizations and inline YAML. check fills them.
+	manifests map[string]bool
+	budget    userfile.Budget
 }
 
 // findKustomization finds the kustomization of a bundle; nil means that it has none.
@@ -42,7 +47,7 @@ func findKustomization(files []content.File, options *fleet.KustomizeOptions) (*
 	}
 	for _, file := range files {
 		if path.Dir(file.Name) == folder && isKustomization(path.Base(file.Name)) {
-			k := &kustomization{folder: folder, name: path.Base(file.Name), files: files}
+			k := &kustomization{folder: folder, name: path.Base(file.Name), files: files, manifests: map[string]bool{}}
 			return k, k.check()
 		}
 	}
@@ -73,8 +78,9 @@ func (k *kustomization) run(rendered []*unstructured.Unstructured) ([]*unstructu
 			return nil, err
 		}
 	}
-	built, err := k.build(files)
-	if err != nil {
+	checked := &checkedFiles{FileSystem: files, manifests: k.manifests}
+	built, err := k.build(checked)
+	if err = cmp.Or(checked.err, err); err != nil {
 		return nil, fmt.Errorf("kustomize: %w", err)
 	}
 	objects, err := Decode(built)
@@ -112,7 +118,7 @@ func (k *kustomization) inject(files filesys.FileSystem, rendered []*unstructure
 		return fmt.Errorf("kustomize: %w", err)
 	}
 	fields := map[string]any{}
-	if err := yaml.Unmarshal(text, &fields); err != nil {
+	if err := userfile.Unmarshal(text, &fields); err != nil {
 		return fmt.Errorf("kustomize: %s: %w", strings.TrimPrefix(name, kustomizeRoot+"/"), err)
 	}
 	resources, _ := fields["resources"].([]any)

@@ -1,88 +1,54 @@
 package render
 
 import (
-	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
-	"io"
-	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	utiljson "k8s.io/apimachinery/pkg/util/json"
-	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/yaml"
+
+	"github.com/rancher/fleet/pkg/userfile"
 )
 
-// maxObjects bounds what one bundle may have.
-const maxObjects = 20_000
-
-// Decode reads the objects of a stream of YAML documents, or of one of JSON. Lists are unfolded, empty documents left out.
+// Decode reads the objects of a YAML or JSON stream, with Lists replaced by their items. Every non-empty document must be an
+// object.
 func Decode(data []byte) ([]*unstructured.Unstructured, error) {
-	reader := utilyaml.NewYAMLReader(bufio.NewReader(bytes.NewReader(data)))
-	var objects []*unstructured.Unstructured
-	for index := 1; ; index++ {
-		document, err := reader.Read()
-		if errors.Is(err, io.EOF) {
-			return objects, nil
-		}
-		if err != nil {
-			return nil, fmt.Errorf("YAML parse error in document %d: %w", index, err)
-		}
-		more, err := decodeDocument(document)
-		if err != nil {
-			return nil, fmt.Errorf("document %d: %w", index, err)
-		}
-		if objects = append(objects, more...); len(objects) > maxObjects {
-			return nil, fmt.Errorf("more than %d objects", maxObjects)
-		}
+	objects, skipped, err := decode(data)
+	if len(skipped) > 0 {
+		return nil, fmt.Errorf("the document at line %d has no kind: a manifest is a mapping with apiVersion, kind and metadata", skipped[0].Line)
 	}
+	return objects, err
 }
 
-func decodeDocument(document []byte) ([]*unstructured.Unstructured, error) {
-	var fields map[string]any
-	asJSON, err := yaml.YAMLToJSON(document)
-	if err != nil {
-		return nil, fmt.Errorf("YAML parse error: %w", err)
+func decode(data []byte) ([]*unstructured.Unstructured, []userfile.Document, error) {
+	objects, skipped, err := userfile.Objects(data)
+	for _, object := range objects {
+		if err := checkMetadata(object); err != nil {
+			return nil, nil, err
+		}
 	}
-	if trimmed := bytes.TrimSpace(asJSON); len(trimmed) == 0 || string(trimmed) == "null" || string(trimmed) == "{}" {
-		return nil, nil
-	}
-	if !bytes.HasPrefix(bytes.TrimSpace(asJSON), []byte("{")) {
-		return nil, errors.New("it is no object: a manifest is a mapping with apiVersion, kind and metadata")
-	}
-	if err := utiljson.Unmarshal(asJSON, &fields); err != nil {
-		return nil, fmt.Errorf("YAML parse error: %w", err)
-	}
-	return unfold(&unstructured.Unstructured{Object: fields})
+	return objects, skipped, err
 }
 
-// unfold takes a list apart.
-func unfold(object *unstructured.Unstructured) ([]*unstructured.Unstructured, error) {
-	kind, _, err := unstructured.NestedString(object.Object, "kind")
-	if err != nil || kind == "" {
-		return nil, errors.New("it has no kind")
+// checkSize counts data towards a budget. Syntax errors are left to the parser, if the data is parsed at all.
+func checkSize(budget *userfile.Budget, data []byte) error {
+	if err := budget.Check(data); errors.Is(err, userfile.ErrTooLarge) {
+		return err
 	}
-	if version, _, err := unstructured.NestedString(object.Object, "apiVersion"); err != nil || version == "" {
-		return nil, fmt.Errorf("the %.60s has no apiVersion", kind)
-	}
-	items, isList := object.Object["items"].([]any)
-	if !isList || !strings.HasSuffix(kind, "List") {
-		return []*unstructured.Unstructured{object}, checkMetadata(object)
-	}
-	var objects []*unstructured.Unstructured
-	for i, item := range items {
-		fields, ok := item.(map[string]any)
-		if !ok {
-			return nil, fmt.Errorf("item %d of the %.60s is no object", i, kind)
-		}
-		more, err := unfold(&unstructured.Unstructured{Object: fields})
-		if err != nil {
-			return nil, fmt.Errorf("item %d of the %.60s: %w", i, kind, err)
-		}
-		objects = append(objects, more...)
-	}
-	return objects, nil
+	return nil
+}
+
+// objectKey identifies an object in any API version.
+type objectKey struct {
+	schema.GroupKind
+	namespace, name string
+}
+
+func keyOf(object *unstructured.Unstructured, defaultNamespace string) objectKey {
+	return objectKey{object.GroupVersionKind().GroupKind(), cmp.Or(object.GetNamespace(), defaultNamespace), object.GetName()}
 }
 
 // checkMetadata refuses what the accessors of an object would pass over in silence.
@@ -133,6 +99,11 @@ func checkTexts(object *unstructured.Unstructured, field string, value any) erro
 
 // Encode writes objects as a stream of YAML documents.
 func Encode(objects []*unstructured.Unstructured) ([]byte, error) {
+	return encode(objects, nil)
+}
+
+// encode also records the file that each object came from, where sources has it.
+func encode(objects []*unstructured.Unstructured, sources map[*unstructured.Unstructured]string) ([]byte, error) {
 	var out bytes.Buffer
 	for _, object := range objects {
 		document, err := yaml.Marshal(object.Object)
@@ -140,6 +111,9 @@ func Encode(objects []*unstructured.Unstructured) ([]byte, error) {
 			return nil, fmt.Errorf("writing %s: %w", describe(object), err)
 		}
 		out.WriteString("---\n")
+		if file := sources[object]; file != "" {
+			fmt.Fprintf(&out, "%s%+q\n", fileComment, file)
+		}
 		out.Write(document)
 	}
 	return out.Bytes(), nil

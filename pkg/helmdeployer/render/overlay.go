@@ -2,6 +2,7 @@ package render
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"path"
 	"strings"
@@ -10,13 +11,17 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
 	"k8s.io/client-go/kubernetes/scheme"
-	"sigs.k8s.io/yaml"
 
 	"github.com/rancher/fleet/pkg/content"
+	"github.com/rancher/fleet/pkg/userfile"
 )
 
 // patchMark, before the extension of an overlay's file, makes it a patch of the file without it.
 const patchMark = "_patch"
+
+// Each copy operation of a JSON patch can double an object, as aliases do. The library, which kustomize uses too, has only a
+// process-wide limit.
+func init() { jsonpatch.AccumulatedCopySizeLimit = userfile.MaxAliasSize }
 
 // applyOverlays lays the files of overlays over those of the bundle, in the order of the overlays.
 func applyOverlays(files []content.File, overlays []string) ([]content.File, error) {
@@ -83,26 +88,38 @@ func patchFile(data, patch []byte) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the file to be patched: %w", err)
 	}
-	asJSON, err := yaml.YAMLToJSON(patch)
+	patches, err := userfile.Documents(patch)
 	if err != nil {
-		return nil, fmt.Errorf("the patch is no YAML: %w", err)
+		return nil, fmt.Errorf("the patch: %w", err)
 	}
-	target, err := patchTarget(objects, asJSON)
+	for _, patch := range patches {
+		if err := patchObject(objects, patch.JSON); err != nil {
+			return nil, err
+		}
+	}
+	return Encode(objects)
+}
+
+func patchObject(objects []*unstructured.Unstructured, patch []byte) error {
+	target, err := patchTarget(objects, patch)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	original, err := target.MarshalJSON()
 	if err != nil {
-		return nil, fmt.Errorf("the object to be patched: %w", err)
+		return fmt.Errorf("the object to be patched: %w", err)
 	}
-	result, err := patchJSON(target, original, asJSON)
+	result, err := patchJSON(target, original, patch)
 	if err != nil {
-		return nil, err
+		return err
+	}
+	if err := userfile.Check(result); err != nil {
+		return fmt.Errorf("the patched object: %w", err)
 	}
 	if err := target.UnmarshalJSON(result); err != nil {
-		return nil, fmt.Errorf("what the patch makes is no object: %w", err)
+		return fmt.Errorf("the result of the patch is not an object: %w", err)
 	}
-	return Encode(objects)
+	return nil
 }
 
 func patchTarget(objects []*unstructured.Unstructured, patch []byte) (*unstructured.Unstructured, error) {
@@ -114,7 +131,7 @@ func patchTarget(objects []*unstructured.Unstructured, patch []byte) (*unstructu
 		Metadata struct{ Name string }
 	}
 	// A list of operations names no object; it leaves the fields empty.
-	_ = yaml.Unmarshal(patch, &named)
+	_ = json.Unmarshal(patch, &named)
 	for _, object := range objects {
 		if named.Kind != "" && object.GetKind() == named.Kind && object.GetName() == named.Metadata.Name {
 			return object, nil

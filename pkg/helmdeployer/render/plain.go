@@ -1,0 +1,119 @@
+package render
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/rancher/fleet/pkg/content"
+	"github.com/rancher/fleet/pkg/userfile"
+)
+
+// maxWarnings is how many warnings are listed.
+const maxWarnings = 20
+
+// repositoryFile matches the names of documentation and dotfiles, which nobody expects to be deployed.
+var repositoryFile = regexp.MustCompile(`(?i)^(\..*|.*\.(md|adoc|rst)|(readme|license|notice|owners|codeowners)(\.txt)?)$`)
+
+// readPlain reads a bundle that has neither a chart nor a kustomization. It returns the files that are templates.
+func (b *Bundle) readPlain(files []content.File) (templates []content.File, err error) {
+	b.sources = map[*unstructured.Unstructured]string{}
+	separate, charts := nestedFolders(files)
+	for _, folder := range charts {
+		b.warnf("skipped the chart in %.120q: set helm.chart to that folder to deploy it", folder)
+	}
+	var budget userfile.Budget
+	found := false
+	for _, file := range files {
+		switch base := path.Base(file.Name); {
+		case isTemplate(file.Name):
+			templates, found = append(templates, file), true
+		case isBundleFile(base), isBelow(file.Name, separate):
+		case isBelow(file.Name, charts):
+			b.skipped = append(b.skipped, file)
+		case isKustomization(base):
+			if !b.ignoresKustomization {
+				b.warnf("skipped %.120q: set kustomize.dir to its folder to use it", file.Name)
+			}
+		case isYAML(base):
+			found = true
+			if err := b.readManifest(&budget, file); err != nil {
+				return nil, fmt.Errorf("%s: %w", file.Name, err)
+			}
+		case !repositoryFile.MatchString(base):
+			b.skipped = append(b.skipped, file)
+			b.warnf("skipped %.120q: only .yaml, .yml and .json files are deployed; rename it, or list it in .fleetignore", file.Name)
+		}
+	}
+	if !found {
+		const problem = "the bundle has no manifest (.yaml, .yml or .json), and no Chart.yaml or kustomization.yaml at its root"
+		return nil, errors.New(strings.Join(append([]string{problem}, firstFew(b.Warnings, 3)...), "; "))
+	}
+	return templates, nil
+}
+
+func (b *Bundle) readManifest(budget *userfile.Budget, file content.File) error {
+	if err := checkSize(budget, file.Data); err != nil {
+		return err
+	}
+	objects, skipped, err := decode(file.Data)
+	if err != nil {
+		return err
+	}
+	for _, object := range objects {
+		b.sources[object] = file.Name
+	}
+	b.plain = append(b.plain, objects...)
+	if len(skipped) == 0 {
+		return nil
+	}
+	b.skipped = append(b.skipped, file)
+	if len(objects) == 0 {
+		b.warnf("skipped %.120q: it has no apiVersion and kind; add them, or list the file in .fleetignore", file.Name)
+		return nil
+	}
+	for _, document := range skipped[:min(len(skipped), maxWarnings+1)] {
+		b.warnf("skipped the document at line %d of %.120q: it has no apiVersion and kind", document.Line, file.Name)
+	}
+	return nil
+}
+
+// nestedFolders returns the folders that are deployed separately (overlays, packed charts and other bundles), and the
+// remaining folders that contain a chart.
+func nestedFolders(files []content.File) (separate, charts []string) {
+	separate = []string{overlayDir, fetchedDir}
+	var candidates []string
+	for _, file := range files {
+		switch folder, name := path.Split(file.Name); {
+		case folder == "":
+		case isBundleFile(name):
+			separate = append(separate, folder)
+		case name == chartFile:
+			candidates = append(candidates, folder)
+		}
+	}
+	slices.Sort(candidates)
+	for _, folder := range candidates {
+		if !isBelow(folder, separate) && !isBelow(folder, charts) {
+			charts = append(charts, folder)
+		}
+	}
+	return separate, charts
+}
+
+func (b *Bundle) warnf(format string, args ...any) {
+	b.Warnings = append(b.Warnings, fmt.Sprintf(format, args...))
+}
+
+// firstFew shortens a list for a message.
+func firstFew(items []string, limit int) []string {
+	if len(items) <= limit {
+		return items
+	}
+	return append(items[:limit:limit], fmt.Sprintf("and %d more", len(items)-limit))
+}

@@ -1,0 +1,169 @@
+package render
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"sort"
+	"strings"
+
+	"helm.sh/helm/v3/pkg/chart"
+	"helm.sh/helm/v3/pkg/chartutil"
+	"helm.sh/helm/v3/pkg/engine"
+	"helm.sh/helm/v3/pkg/release"
+	"helm.sh/helm/v3/pkg/releaseutil"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/rancher/fleet/pkg/userfile"
+)
+
+const notesFile = "NOTES.txt"
+
+// Context is what a bundle is rendered with.
+type Context struct {
+	// Engine decides whether lookup and getHostByName work.
+	Engine       engine.Engine
+	Release      chartutil.ReleaseOptions
+	Capabilities *chartutil.Capabilities
+	// Values are the user's, without the chart's defaults.
+	Values map[string]any
+	// Previous is the revision that is upgraded; nil for an install.
+	Previous *release.Release
+}
+
+// Result is a rendered bundle.
+//
+// Helm 3's actions parse what a chart renders without a size limit, and hide hooks from post-renderers. So a bundle is rendered
+// first. The action then gets Placeholder as its chart and the Result as its post-renderer, and Complete adds the rest.
+type Result struct {
+	// Objects are those of the release manifest, in the order in which they are applied.
+	Objects []*unstructured.Unstructured
+	Hooks   []*release.Hook
+	// Warnings name what was skipped.
+	Warnings []string
+	// Placeholder is a chart that renders nothing.
+	Placeholder *chart.Chart
+
+	finish   *Finish
+	manifest []byte
+	notes    string
+	// unknownHooks are the manifests of hooks that Helm skips.
+	unknownHooks []string
+}
+
+// Run implements Helm's PostRenderer: it returns the release manifest.
+func (r *Result) Run(*bytes.Buffer) (*bytes.Buffer, error) {
+	return bytes.NewBuffer(r.manifest), nil
+}
+
+// Complete gives a release that Helm created from Placeholder its chart, hooks and notes. It ignores other releases.
+func (r *Result) Complete(created *release.Release) {
+	if created.Chart == r.Placeholder {
+		created.Chart, created.Hooks, created.Info.Notes = r.finish.Bundle.Chart, r.Hooks, r.notes
+	}
+}
+
+// Render runs the chart's templates and kustomize, adds the plain manifests and separates the hooks. Bundle.Resolve must have
+// been called with the same values.
+func (f *Finish) Render(in Context) (*Result, error) {
+	if err := f.Bundle.keepUpstreamStyle(in.Previous); err != nil {
+		return nil, err
+	}
+	c := f.Bundle.Chart
+	files, err := runTemplates(c, in)
+	if err != nil {
+		return nil, err
+	}
+	r := &Result{
+		Warnings:    slices.Clone(f.Bundle.Warnings),
+		Placeholder: &chart.Chart{Metadata: &chart.Metadata{APIVersion: chart.APIVersionV2, Name: c.Name(), Version: c.Metadata.Version}},
+		finish:      f, notes: files[path.Join(c.Name(), "templates", notesFile)],
+	}
+	if err := r.readTemplates(files); err != nil {
+		return nil, err
+	}
+	if err := r.postRender(); err != nil {
+		return nil, err
+	}
+	if f.Accept != nil {
+		if err := f.Accept(r.Objects); err != nil {
+			return nil, err
+		}
+	}
+	r.warnRetained(in.Previous)
+	r.Warnings = firstFew(r.Warnings, maxWarnings)
+	r.manifest, err = encode(r.Objects, f.Bundle.sources)
+	return r, err
+}
+
+func runTemplates(c *chart.Chart, in Context) (map[string]string, error) {
+	capabilities := in.Capabilities.Copy()
+	capabilities.HelmVersion.Version = helmVersion
+	if required, actual := c.Metadata.KubeVersion, capabilities.KubeVersion.String(); required != "" && !chartutil.IsCompatibleRange(required, actual) {
+		return nil, fmt.Errorf("chart requires kubeVersion: %s which is incompatible with Kubernetes %s", required, actual)
+	}
+	// Helm's validation follows schema references to any file or address. The deployer validates the values itself.
+	const skipSchemaValidation = true
+	values, err := chartutil.ToRenderValuesWithSchemaValidation(c, in.Values, in.Release, capabilities, skipSchemaValidation)
+	if err != nil {
+		return nil, err
+	}
+	coalesced, err := values.Table("Values")
+	if err != nil {
+		return nil, err
+	}
+	DropNullDefaults(c, coalesced, in.Values)
+	return in.Engine.Render(c, values)
+}
+
+// readTemplates parses the output of the templates, split into documents by Helm's more lenient rules.
+func (r *Result) readTemplates(files map[string]string) error {
+	var total, parsed userfile.Budget
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		if strings.HasSuffix(name, notesFile) {
+			continue
+		}
+		if err := checkSize(&total, []byte(files[name])); err != nil {
+			return fmt.Errorf("output of %s: %w", name, err)
+		}
+		documents := releaseutil.SplitManifests(files[name])
+		keys := slices.Collect(maps.Keys(documents))
+		sort.Sort(releaseutil.BySplitManifestsOrder(keys))
+		for i, key := range keys {
+			if err := r.readDocument(&parsed, name, documents[key]); err != nil {
+				return fmt.Errorf("output of %s, manifest %d: %w", name, i+1, err)
+			}
+		}
+	}
+	return nil
+}
+
+func (r *Result) readDocument(budget *userfile.Budget, file, document string) error {
+	if err := budget.Check([]byte(document)); err != nil {
+		return err
+	}
+	if isHook, err := r.addHook(file, document); isHook || err != nil {
+		return err
+	}
+	objects, err := Decode([]byte(document))
+	r.Objects = append(r.Objects, objects...)
+	return err
+}
+
+func (r *Result) postRender() (err error) {
+	f := r.finish
+	Sort(r.Objects)
+	if f.Bundle.kustomize != nil {
+		r.passHooksToKustomize()
+	}
+	if r.Objects, err = f.collect(r.Objects); err != nil {
+		return err
+	}
+	if err := r.separateHooks(); err != nil {
+		return err
+	}
+	r.Objects, err = f.finalize(r.Objects)
+	return err
+}
