@@ -190,7 +190,7 @@ func TestRulesAreBroken(t *testing.T) {
 		{"~/pkg/kube", "crypto/x509.CreateCertificate", []string{"certificates"}},
 		{"~/pkg/agent/register", "os/exec", []string{"programs"}},
 		{"~/pkg/helmdeployer/fetch", "github.com/go-git/go-git/v5", []string{"programs"}},
-		{"~/pkg/kube", "net/http.Server{}", nil},
+		{"~/pkg/kube/process", "net/http.Server{}", nil},
 		{"~/pkg/controllers", "net/http.Client{}", nil},
 		{"~/pkg/controllers", "net/http.Server{}", []string{"servers"}},
 		{"~/pkg/controllers", "sigs.k8s.io/controller-runtime/pkg/webhook", []string{"servers"}},

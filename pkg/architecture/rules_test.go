@@ -86,7 +86,7 @@ var rules = []rule{
 	},
 	{
 		// CVE-2026-44937: who is asked by anybody has to bear what anybody sends.
-		name: "servers", from: `^~`, except: `^~/pkg/kube$`, forbid: `^net/http\.(Server\{\}|ListenAndServe|ListenAndServeTLS|Serve|ServeTLS)$|^sigs\.k8s\.io/controller-runtime`,
+		name: "servers", from: `^~`, except: `^~/pkg/kube/process$`, forbid: `^net/http\.(Server\{\}|ListenAndServe|ListenAndServeTLS|Serve|ServeTLS)$|^sigs\.k8s\.io/controller-runtime`,
 		because: "the one server is that of metrics and health, which kube builds: there are no webhooks",
 	},
 	{

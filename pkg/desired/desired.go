@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientfactory"
 	"github.com/rancher/wrangler/v3/pkg/apply"
 	"github.com/rancher/wrangler/v3/pkg/generic"
 	corev1 "k8s.io/api/core/v1"
@@ -15,8 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// Keep is what a generating handler returns to say: leave everything as it is. To return nothing instead would mean that
-// nothing should exist. It is compared by value in places, so return it as it is, unwrapped.
+// Keep is returned by any step of a Generator to finish the reconcile without an error and without further writes.
 var Keep = generic.ErrSkip
 
 // ErrEmpty says that Apply was called without an object. Who means that use Remove.
@@ -62,7 +61,7 @@ func New(root apply.Apply, set Set) *Applier {
 	base := root.
 		WithSetID(set.ID).
 		WithStrictCaching().
-		WithRateLimiting(kube.ApplyRate).
+		WithRateLimiting(clientfactory.ApplyRate).
 		WithNoDeleteGVK(corev1.SchemeGroupVersion.WithKind("Namespace"))
 	var removers []remover
 	for _, kind := range set.Kinds {
@@ -144,7 +143,7 @@ func (a *Applier) Remove(ctx context.Context, ownerGVK schema.GroupVersionKind, 
 		if owner != nil {
 			engine = engine.WithOwner(owner)
 		}
-		if err := kube.IgnoreGone(engine.ApplyObjects()); err != nil {
+		if err := clientfactory.IgnoreGone(engine.ApplyObjects()); err != nil {
 			return a.wrap(owner, err)
 		}
 	}
@@ -159,7 +158,7 @@ func (a *Applier) run(ctx context.Context, owner Owner, objs []runtime.Object) e
 	if a.set.OwnerReferences {
 		engine = engine.WithSetOwnerReference(false, false)
 	}
-	return kube.IgnoreGone(engine.ApplyObjects(objs...))
+	return clientfactory.IgnoreGone(engine.ApplyObjects(objs...))
 }
 
 // Stats counts how often the engine ran and how often there was nothing to do.

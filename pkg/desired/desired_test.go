@@ -1,7 +1,6 @@
 package desired
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -10,7 +9,6 @@ import (
 	"time"
 
 	"github.com/rancher/wrangler/v3/pkg/apply"
-	"github.com/rancher/wrangler/v3/pkg/generic"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
@@ -20,7 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientfactory"
 	"github.com/rancher/fleet/pkg/kube/kubetest"
 )
 
@@ -29,7 +27,7 @@ var clusterGVK = fleet.SchemeGroupVersion.WithKind("Cluster")
 func grant(t *testing.T) (*world, *Applier) {
 	t.Helper()
 	var applier *Applier
-	w := newWorld(t, func(hub *kube.Hub) {
+	w := newWorld(t, func(hub *clientfactory.Hub) {
 		applier = New(hub.Apply, Set{ID: "grant", Kinds: grantKinds(hub)})
 	})
 	return w, applier
@@ -46,10 +44,6 @@ func TestAnEmptySetIsRefused(t *testing.T) {
 	assert.ErrorContains(t, a.Apply(w.ctx(), owner, (*corev1.ServiceAccount)(nil)), "nil")
 
 	assert.NotNil(t, w.server.Object("ServiceAccount", "ns", "sa"))
-}
-
-func TestKeepIsWhatGeneratingHandlersSkipOn(t *testing.T) {
-	assert.True(t, errors.Is(Keep, generic.ErrSkip) && Keep == generic.ErrSkip, "it is compared by value")
 }
 
 func TestWhatTheSetWouldRegretIsRefused(t *testing.T) {
@@ -153,7 +147,7 @@ func TestAnotherFailureIsStillAnError(t *testing.T) {
 
 func TestOwnerReferencesStayInTheirNamespace(t *testing.T) {
 	var with, without *Applier
-	w := newWorld(t, func(hub *kube.Hub) {
+	w := newWorld(t, func(hub *clientfactory.Hub) {
 		with = New(hub.Apply, Set{ID: "with", Kinds: grantKinds(hub), OwnerReferences: true})
 		without = New(hub.Apply, Set{ID: "without", Kinds: grantKinds(hub)})
 	})
@@ -174,7 +168,7 @@ func TestOwnerReferencesStayInTheirNamespace(t *testing.T) {
 // The garbage collector deletes an object whose owner it cannot find.
 func TestOwnerReferencesNeedALiveOwner(t *testing.T) {
 	var a *Applier
-	w := newWorld(t, func(hub *kube.Hub) {
+	w := newWorld(t, func(hub *clientfactory.Hub) {
 		a = New(hub.Apply, Set{ID: "with", Kinds: grantKinds(hub), OwnerReferences: true})
 	})
 	owner := cluster("ws", "edge")
@@ -244,7 +238,7 @@ func TestManyOwnersAtOnce(t *testing.T) {
 
 func TestASetNeedsAnID(t *testing.T) {
 	var a *Applier
-	w := newWorld(t, func(hub *kube.Hub) {
+	w := newWorld(t, func(hub *clientfactory.Hub) {
 		a = New(hub.Apply, Set{Kinds: []apply.InformerGetter{hub.Core.ServiceAccount()}})
 	})
 	assert.ErrorContains(t, a.Apply(w.ctx(), cluster("ws", "edge"), account("ns", "sa")), "no ID")

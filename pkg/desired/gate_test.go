@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientfactory"
 )
 
 // An unchanged object costs the engine about a millisecond and 145 KB, each time.
@@ -97,7 +97,7 @@ func TestACreatedObjectThatIsDeletedAtOnceComesBack(t *testing.T) {
 
 func TestAnotherWishOrAnotherOwnerIsAChange(t *testing.T) {
 	var a *Applier
-	w := newWorld(t, func(hub *kube.Hub) {
+	w := newWorld(t, func(hub *clientfactory.Hub) {
 		a = New(hub.Apply, Set{ID: "with", Kinds: grantKinds(hub), OwnerReferences: true})
 	})
 	owner := cluster("ws", "edge")

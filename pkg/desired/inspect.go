@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"reflect"
 
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientfactory"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/wrangler/v3/pkg/apply"
 	"github.com/rancher/wrangler/v3/pkg/gvk"
@@ -108,10 +108,10 @@ func (a *Applier) inspectOne(obj runtime.Object) (objectKey, error) {
 		return key, fmt.Errorf("%s: it has no name, and a generated name would be another one each time", key)
 	case declared.namespaced && object.GetNamespace() == "":
 		return key, fmt.Errorf("%s: it has no namespace and would end up in default: set one", key)
-	case kube.NeedsManagedLabel(kind) && object.GetLabels()[names.ManagedLabel] != "true":
+	case clientfactory.NeedsManagedLabel(kind) && object.GetLabels()[names.ManagedLabel] != "true":
 		return key, fmt.Errorf("%s: it lacks the label %s=true, without which the hub's cache would never show it: add it", key, names.ManagedLabel)
 	}
-	if err := kube.RefuseSecret(obj); err != nil {
+	if err := clientfactory.RefuseSecret(obj); err != nil {
 		return key, err
 	}
 	return key, nil

@@ -16,7 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientfactory"
 	"github.com/rancher/fleet/pkg/kube/kubetest"
 )
 
@@ -32,14 +32,14 @@ func TestMain(m *testing.M) {
 type world struct {
 	t      *testing.T
 	server *kubetest.Server
-	hub    *kube.Hub
+	hub    *clientfactory.Hub
 }
 
 // newWorld starts the hub's caches after prepare has made its appliers.
-func newWorld(t *testing.T, prepare func(hub *kube.Hub)) *world {
+func newWorld(t *testing.T, prepare func(hub *clientfactory.Hub)) *world {
 	t.Helper()
 	server := kubetest.New(t)
-	hub, err := kube.NewHub(context.Background(), server.Config(), kube.HubOptions{SystemNamespace: "sys", Workers: 1})
+	hub, err := clientfactory.NewHub(context.Background(), server.Config(), clientfactory.HubOptions{SystemNamespace: "sys", Workers: 1})
 	require.NoError(t, err)
 	prepare(hub)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -49,7 +49,7 @@ func newWorld(t *testing.T, prepare func(hub *kube.Hub)) *world {
 }
 
 // grantKinds is a set as a registration has it.
-func grantKinds(hub *kube.Hub) []apply.InformerGetter {
+func grantKinds(hub *clientfactory.Hub) []apply.InformerGetter {
 	return []apply.InformerGetter{hub.Core.ServiceAccount(), hub.RBAC.Role(), hub.RBAC.RoleBinding(), hub.RBAC.ClusterRoleBinding(), hub.Core.Namespace(), hub.Core.Secret()}
 }
 

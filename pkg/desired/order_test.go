@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientfactory"
 	"github.com/rancher/fleet/pkg/kube/kubetest"
 )
 
@@ -18,7 +18,7 @@ import (
 func grantSet(t *testing.T) (*world, *Applier) {
 	t.Helper()
 	var applier *Applier
-	w := newWorld(t, func(hub *kube.Hub) {
+	w := newWorld(t, func(hub *clientfactory.Hub) {
 		applier = New(hub.Apply, Set{ID: "grant", Kinds: []apply.InformerGetter{hub.RBAC.RoleBinding(), hub.RBAC.Role(), hub.Core.ServiceAccount()}})
 	})
 	return w, applier

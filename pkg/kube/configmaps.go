@@ -10,6 +10,9 @@ import (
 	"k8s.io/client-go/kubernetes"
 	listers "k8s.io/client-go/listers/core/v1"
 	"k8s.io/client-go/tools/cache"
+
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
+	"github.com/rancher/fleet/pkg/kube/clientfactory"
 )
 
 // notRootCA leaves out the ConfigMap that every namespace has.
@@ -50,7 +53,7 @@ func (c *ConfigMaps) Get(namespace, name string) (*corev1.ConfigMap, error) {
 	if f.synced() {
 		return f.lister.Get(name)
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, CallTimeout)
+	ctx, cancel := context.WithTimeout(c.ctx, clientconfig.CallTimeout)
 	defer cancel()
 	return c.clients.CoreV1().ConfigMaps(namespace).Get(ctx, name, metav1.GetOptions{})
 }
@@ -63,7 +66,7 @@ func (c *ConfigMaps) follow(namespace string) followed {
 	}
 	factory := informers.NewSharedInformerFactoryWithOptions(c.clients, 0, informers.WithNamespace(namespace),
 		informers.WithTweakListOptions(func(o *metav1.ListOptions) { o.FieldSelector = notRootCA }),
-		informers.WithTransform(slimmed))
+		informers.WithTransform(clientfactory.TrimForCache))
 	maps := factory.Core().V1().ConfigMaps()
 	f := followed{lister: maps.Lister().ConfigMaps(namespace), synced: maps.Informer().HasSynced}
 	tell := c.changed

@@ -10,8 +10,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes/fake"
-
-	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 )
 
 func TestConfigMapsOfANamespaceAreFollowedFromTheFirstQuestionOn(t *testing.T) {
@@ -38,10 +36,4 @@ func TestConfigMapsOfANamespaceAreFollowedFromTheFirstQuestionOn(t *testing.T) {
 	}
 	_, err = maps.Get("ws", "missing")
 	assert.NoError(t, err)
-}
-
-func TestACachedContentIsWithoutWhatItHolds(t *testing.T) {
-	slim, err := slimmed(&fleet.Content{Content: []byte("megabytes"), SHA256Sum: "x"})
-	require.NoError(t, err)
-	assert.Equal(t, &fleet.Content{SHA256Sum: "x"}, slim)
 }

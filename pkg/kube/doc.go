@@ -1,7 +1,4 @@
-// Package kube is the only place that builds rest configs, lasso factories and the apply engine: the hub's clients and
-// caches, a client of a downstream cluster, leader election, work queues beside lasso, the one way to write a status, and
-// the endpoints for metrics and health.
-//
-// It may import the pure packages, the generated controllers, client-go, lasso and wrangler; never a controller or the
-// agent.
+// Package kube holds what controllers share: watches, work queues, status updates and protection against stale caches.
+// Its subpackages build rest configs (clientconfig), clients and caches (clientfactory), the process runtime (process)
+// and ServiceAccount tokens (satoken). None of them imports a controller or the agent.
 package kube

@@ -27,3 +27,19 @@ func Deleted(err error) error {
 func isOtherUID(err error) bool {
 	return apierrors.IsConflict(err) && strings.Contains(err.Error(), "UID in precondition: ")
 }
+
+// IgnoreNotFound returns nil for a NotFound error, and any other error unchanged.
+func IgnoreNotFound(err error) error {
+	if apierrors.IsNotFound(err) {
+		return nil
+	}
+	return err
+}
+
+// Optional wraps a Get call and returns nil, without an error, for an object that does not exist.
+func Optional[T any](obj *T, err error) (*T, error) {
+	if err != nil {
+		return nil, IgnoreNotFound(err)
+	}
+	return obj, nil
+}

@@ -2,8 +2,11 @@ package kube
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -12,6 +15,9 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/rancher/fleet/pkg/kube/kubetest"
+	"github.com/rancher/fleet/pkg/kube/process"
 )
 
 // run runs a queue until the test ends, and waits for its end.
@@ -22,7 +28,7 @@ func run(t *testing.T, q *Queue) (stop func()) {
 	go func() { defer close(ended); q.Run(ctx) }()
 	stop = sync.OnceFunc(func() {
 		cancel()
-		receive(t, ended, "the end of the queue")
+		kubetest.Receive(t, ended, "the end of the queue")
 	})
 	t.Cleanup(stop)
 	return stop
@@ -44,7 +50,7 @@ func TestAStuckKeyHoldsNoOther(t *testing.T) {
 		q.Add(key)
 	}
 
-	got := []string{receive(t, done, "a key"), receive(t, done, "a key"), receive(t, done, "a key")}
+	got := []string{kubetest.Receive(t, done, "a key"), kubetest.Receive(t, done, "a key"), kubetest.Receive(t, done, "a key")}
 
 	assert.ElementsMatch(t, []string{"a", "b", "c"}, got)
 }
@@ -79,14 +85,14 @@ func TestAWorkerIsLentWhileWorkOnlyWaits(t *testing.T) {
 		q.Add(fmt.Sprintf("waits-%d", i))
 	}
 	for range waiting {
-		receive(t, waits, "one that waits")
+		kubetest.Receive(t, waits, "one that waits")
 	}
 	q.Add("quick")
-	assert.Equal(t, "quick", receive(t, done, "the one that does not wait"))
+	assert.Equal(t, "quick", kubetest.Receive(t, done, "the one that does not wait"))
 
 	close(ready)
 	for range waiting {
-		receive(t, done, "the end of one that waits")
+		kubetest.Receive(t, done, "the end of one that waits")
 	}
 	// Workers that have nothing to do go when they had something.
 	require.Eventually(t, func() bool {
@@ -94,18 +100,18 @@ func TestAWorkerIsLentWhileWorkOnlyWaits(t *testing.T) {
 			q.Add(fmt.Sprintf("last-%d", i))
 		}
 		for range waiting + 1 {
-			receive(t, done, "another")
+			kubetest.Receive(t, done, "another")
 		}
 		q.lock.Lock()
 		defer q.lock.Unlock()
 		return q.running == 1
-	}, deadlineFor, time.Millisecond)
+	}, kubetest.Timeout, time.Millisecond)
 	most.Store(0)
 	for i := range waiting {
 		q.Add(fmt.Sprintf("single-%d", i))
 	}
 	for range waiting {
-		receive(t, done, "another")
+		kubetest.Receive(t, done, "another")
 	}
 	assert.EqualValues(t, 1, most.Load())
 }
@@ -123,7 +129,7 @@ func TestOneKeyNeverRunsTwiceAtOnce(t *testing.T) {
 	})
 	run(t, q)
 
-	require.Eventually(t, func() bool { q.Add("k"); return runs.Load() > 20 }, deadlineFor, time.Millisecond)
+	require.Eventually(t, func() bool { q.Add("k"); return runs.Load() > 20 }, kubetest.Timeout, time.Millisecond)
 
 	assert.EqualValues(t, 1, most.Load())
 }
@@ -145,7 +151,7 @@ func TestAFailureComesBackLaterEachTime(t *testing.T) {
 
 	var at []time.Time
 	for range 4 {
-		at = append(at, receive(t, times, "a run"))
+		at = append(at, kubetest.Receive(t, times, "a run"))
 	}
 	for i, least := range []time.Duration{base, 2 * base, 4 * base} {
 		assert.GreaterOrEqual(t, at[i+1].Sub(at[i]), least)
@@ -178,7 +184,7 @@ func TestDelaysDoubleUpToALimitWithJitterAndForget(t *testing.T) {
 }
 
 func TestAPanicIsAFailureOfItsKeyAlone(t *testing.T) {
-	quiet(t)
+	kubetest.Quiet(t)
 	done := make(chan string, 10)
 	var panics atomic.Int32
 	q := NewQueue("test", 1, time.Millisecond, 5*time.Millisecond, func(_ context.Context, key string) error {
@@ -191,11 +197,11 @@ func TestAPanicIsAFailureOfItsKeyAlone(t *testing.T) {
 	})
 	run(t, q)
 	q.Add("bad")
-	require.Eventually(t, func() bool { return panics.Load() >= 2 }, deadlineFor, time.Millisecond, "it is tried again")
+	require.Eventually(t, func() bool { return panics.Load() >= 2 }, kubetest.Timeout, time.Millisecond, "it is tried again")
 
 	q.Add("good")
 
-	assert.Equal(t, "good", receive(t, done, "the other key"))
+	assert.Equal(t, "good", kubetest.Receive(t, done, "the other key"))
 }
 
 func TestOfSeveralDelaysTheEarliestHolds(t *testing.T) {
@@ -208,11 +214,11 @@ func TestOfSeveralDelaysTheEarliestHolds(t *testing.T) {
 	q.AddAfter("k", time.Millisecond)
 	q.AddAfter("k", time.Hour)
 	run(t, q)
-	receive(t, done, "the early run")
+	kubetest.Receive(t, done, "the early run")
 
 	q.AddAfter("k", time.Hour)
 	q.Add("k")
-	receive(t, done, "the run at once")
+	kubetest.Receive(t, done, "the run at once")
 }
 
 func TestStopWaitsForTheWork(t *testing.T) {
@@ -229,7 +235,7 @@ func TestStopWaitsForTheWork(t *testing.T) {
 	ended := make(chan struct{})
 	go func() { defer close(ended); q.Run(ctx) }()
 	q.Add("k")
-	receive(t, started, "the work")
+	kubetest.Receive(t, started, "the work")
 	cancel()
 	select {
 	case <-ended:
@@ -239,7 +245,29 @@ func TestStopWaitsForTheWork(t *testing.T) {
 
 	close(finish)
 
-	receive(t, ended, "the end of the queue")
+	kubetest.Receive(t, ended, "the end of the queue")
 	assert.True(t, finished.Load())
 	q.Add("late") // no effect, no panic
+}
+
+func TestMetricsShowQueuesAndControllers(t *testing.T) {
+	registry := process.NewRegistry()
+	done := make(chan struct{}, 1)
+	name := "foreign-calls-" + rand.Text() // the metrics are the process's, whatever ran before
+	q := NewQueue(name, 1, time.Millisecond, time.Second, func(context.Context, string) error {
+		done <- struct{}{}
+		return nil
+	})
+	stop := run(t, q)
+	q.Add("k")
+	kubetest.Receive(t, done, "the work")
+	stop()
+	recorder := httptest.NewRecorder()
+
+	process.MetricsHandler(registry).ServeHTTP(recorder, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+
+	assert.Equal(t, http.StatusOK, recorder.Code)
+	for _, part := range []string{`workqueue_adds_total{name="` + name + `"} 1`, "go_goroutines", "process_resident_memory_bytes"} {
+		assert.True(t, strings.Contains(recorder.Body.String(), part), "no %s", part)
+	}
 }

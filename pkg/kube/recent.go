@@ -1,9 +1,13 @@
 package kube
 
 import (
+	"context"
+	"sync"
 	"time"
 
+	"github.com/rancher/wrangler/v3/pkg/relatedresource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/cache"
 	"k8s.io/apimachinery/pkg/util/resourceversion"
@@ -27,6 +31,8 @@ type Recent[T metav1.Object] struct {
 	// objects are what Find finds, by name.
 	objects *cache.LRUExpireCache
 	life    time.Duration
+	// mu keeps Seen from removing an object that Created has just replaced.
+	mu sync.Mutex
 }
 
 // NewRecent remembers nothing yet.
@@ -55,12 +61,16 @@ func (r *Recent[T]) Wrote(obj T) {
 
 // Created notes an object that was created or changed so that Find finds it.
 func (r *Recent[T]) Created(obj T) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	r.Wrote(obj)
 	r.objects.Add(keyOf(obj), obj, r.life)
 }
 
 // Seen notes that the cache has shown an object, or that it was deleted: what the cache says of it holds from now on.
 func (r *Recent[T]) Seen(obj T) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	have, ok := r.objects.Get(keyOf(obj))
 	if known, is := have.(T); ok && is && known.GetUID() == obj.GetUID() && !isOlder(obj.GetResourceVersion(), known.GetResourceVersion()) {
 		r.objects.Remove(keyOf(obj))
@@ -93,6 +103,28 @@ func (r *Recent[T]) Find(namespace, name string) (T, bool) {
 		return none, false
 	}
 	return obj, true
+}
+
+// Get reads an object from a cache, and returns what was passed to Created instead if the cache has an older version.
+func (r *Recent[T]) Get(cached interface {
+	Get(namespace, name string) (T, error)
+}, namespace, name string) (T, error) {
+	written, ok := r.Find(namespace, name) // first, because Seen may drop it at any moment
+	obj, err := cached.Get(namespace, name)
+	if ok && err == nil && obj.GetUID() == written.GetUID() && isOlder(obj.GetResourceVersion(), written.GetResourceVersion()) {
+		return written, nil
+	}
+	return obj, err
+}
+
+// Follow calls Seen for every event of a kind, which frees objects as soon as the cache has them.
+func (r *Recent[T]) Follow(ctx context.Context, watched Watched) {
+	Watch(ctx, "recent-writes", func(_, _ string, obj runtime.Object) ([]relatedresource.Key, error) {
+		if seen, ok := obj.(T); ok {
+			r.Seen(seen)
+		}
+		return nil, nil
+	}, nil, watched)
 }
 
 func (r *Recent[T]) version(uid types.UID) (string, bool) {

@@ -1,14 +1,18 @@
 package kube
 
 import (
+	"context"
 	"fmt"
+	"sync"
 
-	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/wrangler/v3/pkg/generic"
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/keymutex"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 )
 
 // statusTries bounds how often a conflict is answered with a fresh read. More than a handful in a row means that someone
@@ -22,60 +26,84 @@ type StatusController[T generic.RuntimeMetaObject] interface {
 	UpdateStatus(T) (T, error)
 }
 
-// UpdateStatus is the one way in which a status is written. It takes the object from the cache, with what UpdateStatus
-// itself wrote since, lets mutate change a copy of the status, and writes only if that made a difference; one object's
-// status is written by one caller at a time. On a conflict it reads the object live and lets mutate change
-// that one, so mutate must be a function of the status that it is given and of nothing that it changed before. An object
-// that is gone, or was made anew meanwhile, is left alone and is no error.
+// UpdateStatus lets mutate change a copy of an object's latest status, and writes it if that made a difference. After a
+// conflict it reads the object live and calls mutate again, so mutate must depend only on the status it is given. An
+// object that was deleted or recreated meanwhile is left alone, and the zero value is returned without an error.
 //
 //	kube.UpdateStatus(h.clusters, namespace, name, kube.ClusterStatus, func(s *fleet.ClusterStatus) { … })
 //
-// It returns the object as it is now; the zero value where there is none.
+// The result is a version that the API server stored, spec included. Like a cached object it is shared: copy it first.
 func UpdateStatus[T generic.RuntimeMetaObject, S any](ctl StatusController[T], namespace, name string, status func(T) *S, mutate func(*S)) (T, error) {
-	var none T
-	var uid types.UID
-	var known *writtenStatus
 	obj, err := ctl.Cache().Get(namespace, name)
-	if err == nil {
-		uid = obj.GetUID()
-		if key, ok := statusKeyOf(ctl, obj); ok {
-			var leave func()
-			known, leave = statuses.enter(key)
-			defer leave()
-			obj, err = ctl.Cache().Get(namespace, name) // the turn may have taken a while to come
-		}
+	if err != nil {
+		var none T
+		return none, IgnoreNotFound(err)
 	}
-	if err == nil {
-		obj = latest(known, obj, status)
-	}
-	for try := 1; ; try++ {
-		if apierrors.IsNotFound(err) {
-			return none, nil
-		}
-		if err != nil {
-			return none, fmt.Errorf("status of %s/%s: reading it: %w", namespace, name, err)
-		}
-		if obj.GetUID() != uid {
-			return none, nil
-		}
+	return UpdateStatusOf(ctl, obj, status, mutate)
+}
+
+// UpdateStatusOf is UpdateStatus for the object with the UID of owner.
+func UpdateStatusOf[T generic.RuntimeMetaObject, S any](ctl StatusController[T], owner T, status func(T) *S, mutate func(*S)) (T, error) {
+	var none T
+	namespace, name := owner.GetNamespace(), owner.GetName()
+	writes := statusWritesOf(ctl)
+	defer writes.lock(owner.GetUID())()
+	obj, err := writes.Get(ctl.Cache(), namespace, name)
+	for try := 1; err == nil && obj.GetUID() == owner.GetUID(); try++ {
 		changed, differs := withStatus(obj, status, mutate)
 		if !differs {
 			return obj, nil
 		}
-		// What a failed write returns is an empty object, not nil: it must not get out of here.
-		updated, err2 := ctl.UpdateStatus(changed)
-		switch {
-		case err2 == nil:
-			note(known, updated, status)
-			return updated, nil
-		case apierrors.IsNotFound(err2):
-			return none, nil
-		case !apierrors.IsConflict(err2) || try == statusTries:
-			return none, fmt.Errorf("status of %s/%s: writing it (try %d): %w", namespace, name, try, err2)
+		if obj, err = ctl.UpdateStatus(changed); err == nil {
+			writes.record(ctl.Cache(), obj)
+			return obj, nil
 		}
-		if obj, err = ctl.Get(namespace, name, metav1.GetOptions{}); err == nil && obj.GetUID() == uid {
-			note(known, obj, status)
+		if apierrors.IsConflict(err) && try < statusTries {
+			if obj, err = ctl.Get(namespace, name, metav1.GetOptions{}); err == nil {
+				writes.record(ctl.Cache(), obj)
+			}
 		}
+	}
+	if IgnoreNotFound(err) != nil {
+		return none, fmt.Errorf("updating the status of %s/%s: %w", namespace, name, err)
+	}
+	return none, nil
+}
+
+// statusWrites is shared by all controllers that write the status of one kind, so that they do not conflict with each other.
+type statusWrites[T generic.RuntimeMetaObject] struct {
+	*Recent[T]
+	locks keymutex.KeyMutex
+}
+
+// statusWritesByInformer maps an informer to the *statusWrites of its kind.
+var statusWritesByInformer sync.Map
+
+func statusWritesOf[T generic.RuntimeMetaObject](ctl StatusController[T]) *statusWrites[T] {
+	watched, ok := ctl.(Watched)
+	if !ok || watched.Informer() == nil {
+		return &statusWrites[T]{Recent: NewRecent[T](), locks: keymutex.NewHashed(1)}
+	}
+	writes, ok := statusWritesByInformer.Load(watched.Informer())
+	if !ok {
+		created := &statusWrites[T]{Recent: NewRecentOf[T](recentVersions, RecentLife), locks: keymutex.NewHashed(recentVersions)}
+		if writes, ok = statusWritesByInformer.LoadOrStore(watched.Informer(), created); !ok {
+			created.Follow(context.Background(), watched) // stops with the informer
+		}
+	}
+	return writes.(*statusWrites[T])
+}
+
+func (w *statusWrites[T]) lock(uid types.UID) (unlock func()) {
+	w.locks.LockKey(string(uid))
+	return func() { _ = w.locks.UnlockKey(string(uid)) } // never fails
+}
+
+// record keeps obj until the cache has it. The watch event may have arrived before the response did.
+func (w *statusWrites[T]) record(cache generic.CacheInterface[T], obj T) {
+	w.Created(obj)
+	if cached, err := cache.Get(obj.GetNamespace(), obj.GetName()); err == nil {
+		w.Seen(cached)
 	}
 }
 

@@ -1,7 +1,9 @@
 package kube
 
 import (
+	"fmt"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -11,13 +13,17 @@ import (
 	"github.com/stretchr/testify/require"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/tools/cache"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
+	fleetv1 "github.com/rancher/fleet/pkg/generated/controllers/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/kube/clientfactory"
 	"github.com/rancher/fleet/pkg/kube/kubetest"
 )
 
 // clusters is a hub whose cache holds one Cluster.
-func clusters(t *testing.T) (*kubetest.Server, *Hub) {
+func clusters(t *testing.T) (*kubetest.Server, *clientfactory.Hub) {
 	t.Helper()
 	server := kubetest.New(t)
 	server.Put(&fleet.Cluster{
@@ -26,7 +32,7 @@ func clusters(t *testing.T) (*kubetest.Server, *Hub) {
 	})
 	hub := newHub(t, server)
 	hub.Fleet.Cluster().Cache()
-	start(t, hub)
+	require.NoError(t, hub.Start(t.Context()))
 	server.Reset()
 	return server, hub
 }
@@ -50,7 +56,7 @@ func TestAStatusIsWrittenOnlyWhenItDiffers(t *testing.T) {
 	require.Eventually(t, func() bool {
 		c, err := hub.Fleet.Cluster().Cache().Get("ws", "edge")
 		return err == nil && c.Status.Namespace != ""
-	}, deadlineFor, 5*time.Millisecond)
+	}, kubetest.Timeout, 5*time.Millisecond)
 	server.Reset()
 	got, err = UpdateStatus(hub.Fleet.Cluster(), "ws", "edge", ClusterStatus, func(s *fleet.ClusterStatus) { s.Namespace = "cluster-ws-edge" })
 	require.NoError(t, err)
@@ -81,10 +87,7 @@ func TestAConflictIsAnsweredWithTheLiveObject(t *testing.T) {
 	server, hub := clusters(t)
 	others := server.Object("Cluster", "ws", "edge")
 	others.Object["status"] = map[string]any{"agent": map[string]any{"namespace": "written-by-the-agent"}}
-	stale := &staleCluster{StatusController: hub.Fleet.Cluster()}
-	var err error
-	stale.cached, err = hub.Fleet.Cluster().Cache().Get("ws", "edge")
-	require.NoError(t, err)
+	stale := lagging(t, hub)
 	server.Put(others)
 
 	got, err := UpdateStatus(stale, "ws", "edge", ClusterStatus, func(s *fleet.ClusterStatus) { s.Namespace = "mine" })
@@ -117,10 +120,7 @@ func TestConflictsWithoutEndAreAnError(t *testing.T) {
 
 func TestAnObjectThatIsGoneOrAnotherIsLeftAlone(t *testing.T) {
 	server, hub := clusters(t)
-	stale := &staleCluster{StatusController: hub.Fleet.Cluster()}
-	var err error
-	stale.cached, err = hub.Fleet.Cluster().Cache().Get("ws", "edge")
-	require.NoError(t, err)
+	stale := lagging(t, hub)
 	set := func(s *fleet.ClusterStatus) { s.Namespace = "mine" }
 
 	server.Remove("Cluster", "ws", "edge")
@@ -142,19 +142,127 @@ func TestAnObjectThatIsGoneOrAnotherIsLeftAlone(t *testing.T) {
 	assert.Nil(t, got)
 }
 
-// staleCluster has a cache that stays behind.
-type staleCluster struct {
-	StatusController[*fleet.Cluster]
-	cached *fleet.Cluster
+func TestMain(m *testing.M) { kubetest.Main(m) }
+
+func newHub(t *testing.T, server *kubetest.Server) *clientfactory.Hub {
+	t.Helper()
+	hub, err := clientfactory.NewHub(t.Context(), server.Config(), clientfactory.HubOptions{SystemNamespace: "sys", Workers: 2})
+	require.NoError(t, err)
+	return hub
 }
 
-func (s *staleCluster) Cache() generic.CacheInterface[*fleet.Cluster] {
-	return staleCache{cached: s.cached}
+// laggingClusters are clusters whose cache stays behind.
+type laggingClusters struct {
+	fleetv1.ClusterController
+	cached   *fleet.Cluster
+	informer cache.SharedIndexInformer // never started
 }
 
-type staleCache struct {
+func (l *laggingClusters) Informer() cache.SharedIndexInformer { return l.informer }
+
+func (l *laggingClusters) Cache() generic.CacheInterface[*fleet.Cluster] {
+	return laggingCache{l.ClusterController.Cache(), l.cached}
+}
+
+type laggingCache struct {
 	generic.CacheInterface[*fleet.Cluster]
 	cached *fleet.Cluster
 }
 
-func (s staleCache) Get(string, string) (*fleet.Cluster, error) { return s.cached, nil }
+func (l laggingCache) Get(string, string) (*fleet.Cluster, error) { return l.cached, nil }
+
+func lagging(t *testing.T, hub *clientfactory.Hub) *laggingClusters {
+	t.Helper()
+	cached, err := hub.Fleet.Cluster().Cache().Get("ws", "edge")
+	require.NoError(t, err)
+	return &laggingClusters{hub.Fleet.Cluster(), cached, cache.NewSharedIndexInformer(&cache.ListWatch{}, cached, 0, nil)}
+}
+
+// Each controller has what it is given of the same cache: what one wrote the next knows of, however late the watch is.
+func TestSeveralWritersOfOneStatusMeetNoConflict(t *testing.T) {
+	server, hub := clusters(t)
+	stale := lagging(t, hub)
+	var reads atomic.Int32
+	server.Intercept(func(_ http.ResponseWriter, r *http.Request) bool {
+		if r.Method == http.MethodGet {
+			reads.Add(1)
+		}
+		return false
+	})
+
+	const writers = 12
+	var all sync.WaitGroup
+	for i := range writers {
+		all.Go(func() {
+			kind := fmt.Sprintf("Kind%d", i)
+			_, err := UpdateStatus(&laggingClusters{hub.Fleet.Cluster(), stale.cached, stale.informer}, "ws", "edge", ClusterStatus, func(s *fleet.ClusterStatus) {
+				conditions.SetCondition(&s.Conditions, kind, metav1.ConditionTrue, "", "", time.Unix(1000, 0))
+			})
+			assert.NoError(t, err)
+		})
+	}
+	all.Wait()
+
+	assert.Len(t, server.Writes(), writers, "no write was refused and done again")
+	live, err := hub.Fleet.Cluster().Get("ws", "edge", metav1.GetOptions{})
+	require.NoError(t, err)
+	assert.Len(t, live.Status.Conditions, writers)
+	assert.EqualValues(t, 1, reads.Load(), "but for the one of this test")
+
+	_, err = UpdateStatus(stale, "ws", "edge", ClusterStatus, func(s *fleet.ClusterStatus) {
+		conditions.SetCondition(&s.Conditions, "Kind0", metav1.ConditionTrue, "", "", time.Unix(1000, 0))
+	})
+	require.NoError(t, err)
+	assert.Len(t, server.Writes(), writers, "what the cache does not show is not written again")
+}
+
+// An agent writes its part too, of which this process hears by its watch alone.
+func TestWhatOthersWroteMeanwhileIsKept(t *testing.T) {
+	server, hub := clusters(t)
+	stale := lagging(t, hub)
+	set := func(name string) {
+		_, err := UpdateStatus(stale, "ws", "edge", ClusterStatus, func(s *fleet.ClusterStatus) { s.Namespace = name })
+		require.NoError(t, err)
+	}
+	set("one")
+	live, err := hub.Fleet.Cluster().Get("ws", "edge", metav1.GetOptions{})
+	require.NoError(t, err)
+	live = live.DeepCopy()
+	live.Status.Agent.Namespace = "the-agent's"
+	_, err = hub.Fleet.Cluster().UpdateStatus(live)
+	require.NoError(t, err)
+
+	set("two")
+	set("three")
+
+	live, err = hub.Fleet.Cluster().Get("ws", "edge", metav1.GetOptions{})
+	require.NoError(t, err)
+	assert.Equal(t, "the-agent's", live.Status.Agent.Namespace)
+	assert.Equal(t, "three", namespaceOf(t, server))
+}
+
+func TestWhatTheCacheShowsIsNotRemembered(t *testing.T) {
+	_, hub := clusters(t)
+	_, err := UpdateStatus(hub.Fleet.Cluster(), "ws", "edge", ClusterStatus, func(s *fleet.ClusterStatus) { s.Namespace = "mine" })
+	require.NoError(t, err)
+	require.Eventually(t, func() bool {
+		_, remembered := statusWritesOf(hub.Fleet.Cluster()).Find("ws", "edge")
+		return !remembered
+	}, kubetest.Timeout, time.Millisecond)
+}
+
+// A stale spec with a current resourceVersion, passed to Update, would revert a user's edit without a conflict.
+func TestUpdateStatusNeverReturnsAStaleSpec(t *testing.T) {
+	_, hub := clusters(t)
+	stale := lagging(t, hub)
+	edited := stale.cached.DeepCopy()
+	edited.Spec.Revoked = true
+	_, err := hub.Fleet.Cluster().Update(edited)
+	require.NoError(t, err)
+
+	for range 2 { // the second call writes nothing
+		got, err := UpdateStatus(stale, "ws", "edge", ClusterStatus, func(s *fleet.ClusterStatus) { s.Namespace = "mine" })
+		require.NoError(t, err)
+		assert.True(t, got.Spec.Revoked)
+	}
+}

@@ -6,8 +6,14 @@ import (
 	"github.com/rancher/wrangler/v3/pkg/relatedresource"
 	"github.com/sirupsen/logrus"
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/informers"
+	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/cache"
+
+	"github.com/rancher/fleet/pkg/kube/clientfactory"
 )
 
 // Watched is a kind whose changes concern another.
@@ -24,17 +30,7 @@ type Watched interface {
 func Watch(ctx context.Context, name string, resolve relatedresource.Resolver, enqueue relatedresource.Enqueuer, watched ...Watched) {
 	w := &watcher{name: name, resolve: resolve, enqueue: enqueue}
 	for _, kind := range watched {
-		informer := kind.Informer()
-		registration, err := informer.AddEventHandler(w)
-		if err != nil {
-			logrus.WithField("watch", name).Errorf("A watch could not be started: %v", err)
-			continue
-		}
-		context.AfterFunc(ctx, func() {
-			if err := informer.RemoveEventHandler(registration); err != nil {
-				logrus.WithField("watch", name).Warnf("A watch could not be ended: %v", err)
-			}
-		})
+		addHandler(ctx, name, kind, w)
 	}
 }
 
@@ -105,4 +101,109 @@ func (w *watcher) enqueueFor(namespace, name string, obj runtime.Object) {
 			w.enqueue.Enqueue(key.Namespace, key.Name)
 		}
 	}
+}
+
+// WatchChanges is Watch for who has to see what a change was about: changed is given an object as it was, nil for one that
+// is new, and as it is, nil for one that is gone. It is not called where nothing changed. What it is given is the cache's.
+func WatchChanges[T runtime.Object](ctx context.Context, name string, changed func(before, now T), watched Watched) {
+	addHandler(ctx, name, watched, changes[T]{changed})
+}
+
+// addHandler registers an event handler until ctx is done.
+func addHandler(ctx context.Context, name string, watched Watched, handler cache.ResourceEventHandler) {
+	informer := watched.Informer()
+	registration, err := informer.AddEventHandler(handler)
+	if err != nil {
+		logrus.WithField("watch", name).Errorf("A watch could not be started: %v", err)
+		return
+	}
+	context.AfterFunc(ctx, func() {
+		if err := informer.RemoveEventHandler(registration); err != nil {
+			logrus.WithField("watch", name).Warnf("A watch could not be ended: %v", err)
+		}
+	})
+}
+
+type changes[T runtime.Object] struct {
+	changed func(before, now T)
+}
+
+// OnAdd is called for every object of the first list too.
+func (c changes[T]) OnAdd(obj any, _ bool) {
+	if now, ok := obj.(T); ok {
+		var none T
+		c.changed(none, now)
+	}
+}
+
+// OnUpdate leaves out what did not change.
+func (c changes[T]) OnUpdate(before, now any) {
+	older, ok1 := before.(T)
+	newer, ok2 := now.(T)
+	if ok1 && ok2 && !sameVersion(before, now) {
+		c.changed(older, newer)
+	}
+}
+
+// OnDelete is told with the last object that was known, also where a broken watch missed the deletion.
+func (c changes[T]) OnDelete(obj any) {
+	if tombstone, ok := obj.(cache.DeletedFinalStateUnknown); ok {
+		obj = tombstone.Obj
+	}
+	if before, ok := obj.(T); ok {
+		var none T
+		c.changed(before, none)
+	}
+}
+
+// WatchPolicy has changed called when the ValidatingAdmissionPolicy of that name, or the binding of the same name, is made,
+// changed or deleted after this call, until ctx ends. It returns once it is known what there is, and false where that takes
+// longer than wait lasts: what may not be watched is not heard of.
+func WatchPolicy(ctx, wait context.Context, clients kubernetes.Interface, name string, changed func()) bool {
+	factory := informers.NewSharedInformerFactoryWithOptions(clients, 0, informers.WithTransform(clientfactory.TrimForCache),
+		informers.WithTweakListOptions(func(o *metav1.ListOptions) {
+			o.FieldSelector = fields.OneTermEqualSelector(metav1.ObjectNameField, name).String()
+		}))
+	kinds := factory.Admissionregistration().V1()
+	var heard []cache.InformerSynced
+	for _, informer := range []cache.SharedIndexInformer{
+		kinds.ValidatingAdmissionPolicies().Informer(), kinds.ValidatingAdmissionPolicyBindings().Informer(),
+	} {
+		registration, err := informer.AddEventHandler(anyChange{changed})
+		if err != nil {
+			logrus.Errorf("Changes of admission policy %s cannot be heard of: %v", name, err)
+			continue
+		}
+		heard = append(heard, registration.HasSynced)
+	}
+	factory.Start(ctx.Done())
+	return cache.WaitForCacheSync(wait.Done(), heard...)
+}
+
+// anyChange hears that something has changed. The first list is no change.
+type anyChange struct{ changed func() }
+
+// OnAdd leaves out what was there before.
+func (a anyChange) OnAdd(_ any, first bool) {
+	if !first {
+		a.changed()
+	}
+}
+
+// OnUpdate leaves out what did not change.
+func (a anyChange) OnUpdate(before, now any) {
+	if !sameVersion(before, now) {
+		a.changed()
+	}
+}
+
+// OnDelete hears of an end.
+func (a anyChange) OnDelete(any) { a.changed() }
+
+// Keys wraps a cache lookup and returns the keys of its objects, for a resolver.
+func Keys[T metav1.Object](objs []T, err error) (keys []relatedresource.Key, _ error) {
+	for _, obj := range objs {
+		keys = append(keys, relatedresource.NewKey(obj.GetNamespace(), obj.GetName()))
+	}
+	return keys, err
 }

@@ -3,15 +3,22 @@ package kube
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/rancher/wrangler/v3/pkg/relatedresource"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	admissionv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/kubernetes/fake"
 	"k8s.io/client-go/tools/cache"
+
+	"github.com/rancher/fleet/pkg/kube/kubetest"
 )
 
 // told collects whom a watch enqueued.
@@ -76,22 +83,67 @@ func TestAWatchFollowsEventsAndNothingElse(t *testing.T) {
 	}
 }
 
-// informerOf is a kind that was never started.
-type informerOf struct{ cache.SharedIndexInformer }
-
-func (i informerOf) Informer() cache.SharedIndexInformer { return i.SharedIndexInformer }
-
 func TestAWatchEndsWithItsContext(t *testing.T) {
-	informer := cache.NewSharedIndexInformer(&cache.ListWatch{}, &corev1.Secret{}, 0, nil)
-	ctx, cancel := context.WithCancel(context.Background())
-	Watch(ctx, "test", byLabel, &told{}, informerOf{informer})
+	server, hub := clusters(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	cancelled, running := &told{}, make(chan string, 1000)
+	byName := func(_, name string, _ runtime.Object) ([]relatedresource.Key, error) {
+		return []relatedresource.Key{{Name: name}}, nil
+	}
+	Watch(ctx, "cancelled", byName, cancelled, hub.Fleet.Cluster())
+	WatchClusterScoped(t.Context(), "running", byName, debouncedClusterScoped(func(name string) { running <- name }), hub.Fleet.Cluster())
+	require.Eventually(t, func() bool { return len(cancelled.take()) > 0 }, kubetest.Timeout, time.Millisecond)
+	require.Equal(t, "edge", kubetest.Receive(t, running, "the first list"))
+
 	cancel()
-	// A second watch can still be added and removed: the first left nothing behind that would stop it.
-	ctx, cancel = context.WithCancel(context.Background())
-	defer cancel()
-	WatchClusterScoped(ctx, "test", byLabel, clusterScoped(func(string) {}), informerOf{informer})
+
+	// The handler is removed asynchronously: wait for a series of events that only the other watch receives.
+	for missed, i := 0, 0; missed < 20; i++ {
+		require.Less(t, i, 500, "the cancelled watch still receives events")
+		next := server.Object("Cluster", "ws", "edge")
+		next.SetName(fmt.Sprint("edge-", i))
+		server.Put(next)
+		require.Equal(t, next.GetName(), kubetest.Receive(t, running, "the event"))
+		if missed++; len(cancelled.take()) > 0 {
+			missed = 0
+		}
+	}
 }
 
-type clusterScoped func(string)
+func TestAChangeIsToldWithWhatWasBefore(t *testing.T) {
+	var told []string
+	version := func(s *corev1.Secret) string {
+		if s == nil {
+			return "-"
+		}
+		return s.ResourceVersion
+	}
+	c := changes[*corev1.Secret]{func(before, now *corev1.Secret) { told = append(told, version(before)+">"+version(now)) }}
+	c.OnAdd(secretFor("a", "1"), true)
+	c.OnUpdate(secretFor("a", "1"), secretFor("a", "2"))
+	c.OnUpdate(secretFor("a", "2"), secretFor("a", "2")) // a resync
+	c.OnDelete(secretFor("a", "3"))
+	c.OnDelete(cache.DeletedFinalStateUnknown{Key: "ns/s", Obj: secretFor("a", "4")})
+	c.OnAdd(&corev1.ConfigMap{}, false) // which is no Secret
+	assert.Equal(t, []string{"->1", "1>2", "3>-", "4>-"}, told)
+}
 
-func (f clusterScoped) Enqueue(name string) { f(name) }
+func TestEveryChangeOfAPolicyAndItsBindingIsHeardOf(t *testing.T) {
+	ctx, cancel := context.WithCancel(kubetest.Context(t))
+	defer cancel()
+	meta := metav1.ObjectMeta{Name: "p", ResourceVersion: "1"}
+	clients := fake.NewClientset(&admissionv1.ValidatingAdmissionPolicy{ObjectMeta: meta}, &admissionv1.ValidatingAdmissionPolicyBinding{ObjectMeta: meta})
+	heard := make(chan struct{}, 10)
+	require.True(t, WatchPolicy(ctx, kubetest.Context(t), clients, "p", func() { heard <- struct{}{} }))
+	assert.Empty(t, heard, "what was there before is no change")
+
+	policies, bindings := clients.AdmissionregistrationV1().ValidatingAdmissionPolicies(), clients.AdmissionregistrationV1().ValidatingAdmissionPolicyBindings()
+	require.NoError(t, bindings.Delete(ctx, "p", metav1.DeleteOptions{}))
+	kubetest.Receive(t, heard, "the deletion of the binding")
+	_, err := bindings.Create(ctx, &admissionv1.ValidatingAdmissionPolicyBinding{ObjectMeta: meta}, metav1.CreateOptions{})
+	require.NoError(t, err)
+	kubetest.Receive(t, heard, "another binding")
+	_, err = policies.Update(ctx, &admissionv1.ValidatingAdmissionPolicy{ObjectMeta: metav1.ObjectMeta{Name: "p", ResourceVersion: "2"}}, metav1.UpdateOptions{})
+	require.NoError(t, err)
+	kubetest.Receive(t, heard, "the change of the policy")
+}

@@ -17,7 +17,7 @@ import (
 // Keys of the bootstrap secret and of the values document of a registration token.
 const (
 	KeyAPIServerURL                = "apiServerURL"
-	KeyAPIServerCA                 = "apiServerCA"
+	KeyAPIServerCA                 = names.APIServerCAKey
 	KeyClusterNamespace            = "clusterNamespace"
 	KeyToken                       = "token"
 	KeyTokenName                   = "tokenName"

@@ -7,6 +7,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"sigs.k8s.io/yaml"
+
+	"github.com/rancher/fleet/pkg/safetext"
 )
 
 const testToken = "eyJhbGciOiJSUzI1NiJ9.e30.c2lnbmF0dXJl"
@@ -214,7 +216,7 @@ func checkError(t *testing.T, err error, field, secret string) {
 	require.Less(t, len(err.Error()), 4000)
 	for line := range strings.SplitSeq(err.Error(), "\n") {
 		require.Contains(t, line, field)
-		require.Equal(t, strings.TrimSpace(line), Printable(line, len(line)), "it can be shown")
+		require.Equal(t, strings.TrimSpace(line), safetext.Printable(line, len(line)), "it can be shown")
 	}
 	// A short one can be a part of any sentence.
 	if len(secret) >= 20 {

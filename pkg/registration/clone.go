@@ -8,6 +8,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/safetext"
 )
 
 // ReasonCloneSuspected is the reason of condition AgentConnected while two agents seem to use one credential.
@@ -50,12 +51,12 @@ func (c Clone) Annotation() string { return toJSON(c) }
 func (c Clone) Message(cluster *fleet.Cluster) string {
 	text := "two agents seem to use the one credential of this cluster"
 	if c.Why != "" {
-		text += ": " + Printable(c.Why, 200)
+		text += ": " + safetext.Printable(c.Why, 200)
 	}
 	if len(c.Instances) > 0 {
 		shown := make([]string, 0, maxInstances)
 		for _, instance := range c.Instances[:min(len(c.Instances), maxInstances)] {
-			shown = append(shown, Printable(instance, 64))
+			shown = append(shown, safetext.Printable(instance, 64))
 		}
 		text += " (" + strings.Join(shown, ", ") + ")"
 	}

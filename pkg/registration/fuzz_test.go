@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/safetext"
 )
 
 // nastyJSON are annotations as nobody writes them.
@@ -105,13 +106,13 @@ func FuzzPrintable(f *testing.F) {
 		f.Add(seed, uint8(200))
 	}
 	f.Fuzz(func(t *testing.T, text string, limit uint8) {
-		got := Printable(text, int(limit))
+		got := safetext.Printable(text, int(limit))
 		require.True(t, utf8.ValidString(got))
 		require.LessOrEqual(t, utf8.RuneCountInString(got), int(limit))
 		for _, r := range got {
 			require.True(t, unicode.IsGraphic(r), "%q in %q", r, got)
 		}
-		require.Equal(t, got, Printable(got, int(limit)), "once is enough")
+		require.Equal(t, got, safetext.Printable(got, int(limit)), "once is enough")
 		require.LessOrEqual(t, utf8.RuneCountInString(AgentText(text)), MaxAgentText)
 		require.True(t, strings.HasPrefix(text, AgentText(text)))
 	})

@@ -12,7 +12,7 @@ import (
 
 // KeyKubeconfigValue is the key of the kubeconfig in a kubeconfig secret. Keys KeyAPIServerURL and KeyAPIServerCA of it
 // say how agents reach the hub.
-const KeyKubeconfigValue = "value"
+const KeyKubeconfigValue = names.KubeconfigKey
 
 // allowedSecretNamespaces may hold kubeconfig secrets of clusters of other workspaces. The local workspace is none of them: what
 // lies there opens the hub's own cluster.

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	corev1 "k8s.io/api/core/v1"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 )
@@ -41,4 +42,11 @@ func TestAKubeconfigSecretLiesBesideItsCluster(t *testing.T) {
 	assert.Equal(t, "ws", KubeconfigSecretNamespace(c))
 	c.Spec.KubeConfigSecretNamespace = "other"
 	assert.Equal(t, "other", KubeconfigSecretNamespace(c))
+}
+
+func TestTheHubsCAIsTheSecretsOrTheConfigured(t *testing.T) {
+	secret := &corev1.Secret{Data: map[string][]byte{"apiServerCA": []byte("own")}}
+	assert.Equal(t, "own", string(HubCAOf(secret, []byte("configured"))))
+	assert.Equal(t, "configured", string(HubCAOf(nil, []byte("configured"))))
+	assert.Equal(t, "configured", string(HubCAOf(&corev1.Secret{}, []byte("configured"))))
 }

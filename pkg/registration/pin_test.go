@@ -65,3 +65,11 @@ func TestAnImportHasNoFewerThanNoAttempts(t *testing.T) {
 	require.True(t, ok)
 	assert.Zero(t, got.Attempts)
 }
+
+func TestAPinIsTheSameWhoeverApprovedIt(t *testing.T) {
+	pin := Pin{Fingerprint: testFingerprint, ClusterUID: "uid"}
+	approved := Pin{Fingerprint: testFingerprint, ClusterUID: "uid", ApprovedBy: "ann", Request: "request-1"}
+	assert.True(t, pin.Same(approved))
+	assert.False(t, pin.Same(Pin{Fingerprint: testFingerprint, ClusterUID: "other"}))
+	assert.False(t, pin.Same(Pin{Fingerprint: "other", ClusterUID: "uid"}))
+}

@@ -1,6 +1,8 @@
 package registration
 
 import (
+	"cmp"
+
 	corev1 "k8s.io/api/core/v1"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
@@ -35,7 +37,7 @@ func StateOf(c *fleet.Cluster) (state, waitsFor string) {
 	}
 	switch {
 	case c.DeletionTimestamp != nil:
-		return StateLeaving, first(message(fleet.ClusterConditionProcessed), "its objects on the hub are being removed")
+		return StateLeaving, cmp.Or(message(fleet.ClusterConditionProcessed), "its objects on the hub are being removed")
 	case c.Spec.Revoked:
 		return StateRevoked, ""
 	case isFalse(fleet.ClusterConditionProcessed):
@@ -43,7 +45,7 @@ func StateOf(c *fleet.Cluster) (state, waitsFor string) {
 	case !conditions.IsTrue(list, fleet.ClusterConditionRegistered) && isFalse(fleet.ClusterConditionImported):
 		return StateBlocked, message(fleet.ClusterConditionImported)
 	case !conditions.IsTrue(list, fleet.ClusterConditionRegistered):
-		return StateRegistering, first(message(fleet.ClusterConditionRegistered), "waiting for the agent's first heartbeat")
+		return StateRegistering, cmp.Or(message(fleet.ClusterConditionRegistered), "waiting for the agent's first heartbeat")
 	case isFalse(fleet.ClusterConditionCredentialValid):
 		return StateRefused, message(fleet.ClusterConditionCredentialValid)
 	case isFalse(fleet.ClusterConditionAgentConnected):

@@ -1,6 +1,7 @@
 package registration
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
@@ -9,6 +10,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/rancher/fleet/pkg/expiry"
 )
 
 // digestLength is how many hex digits of a token's SHA-256 name it: enough to tell tokens apart, useless to guess one.
@@ -66,9 +69,9 @@ func ParseClaims(token string) (Claims, error) {
 	}
 	c := Claims{
 		Subject:    raw.Subject,
-		Namespace:  first(raw.Bound.Namespace, raw.SecretNamespace),
-		Account:    first(raw.Bound.ServiceAccount.Name, raw.SecretAccount),
-		AccountUID: first(raw.Bound.ServiceAccount.UID, raw.SecretUID),
+		Namespace:  cmp.Or(raw.Bound.Namespace, raw.SecretNamespace),
+		Account:    cmp.Or(raw.Bound.ServiceAccount.Name, raw.SecretAccount),
+		AccountUID: cmp.Or(raw.Bound.ServiceAccount.UID, raw.SecretUID),
 		IssuedAt:   fromUnix(raw.IssuedAt),
 		NotBefore:  fromUnix(raw.NotBefore),
 		Expires:    fromUnix(raw.Expires),
@@ -89,19 +92,27 @@ func fromUnix(seconds *float64) time.Time {
 	return time.Unix(int64(*seconds), 0).UTC()
 }
 
-func first(values ...string) string {
-	for _, v := range values {
-		if v != "" {
-			return v
-		}
-	}
-	return ""
-}
-
 // RenewalDue is the time from which a credential is to be renewed: a third of its life is left.
 func RenewalDue(issued, expires time.Time) time.Time {
 	if expires.IsZero() {
 		return time.Time{}
 	}
 	return expires.Add(-expires.Sub(issued) / 3)
+}
+
+// LifeOfToken is what a token says of its own life; nothing of it is verified. Most that are no JWT, and those without an
+// end, say nothing.
+func LifeOfToken(token string) expiry.Lifetime {
+	claims, err := ParseClaims(token)
+	if err != nil || claims.Expires.IsZero() {
+		return expiry.Lifetime{}
+	}
+	from := claims.IssuedAt
+	if from.IsZero() {
+		from = claims.NotBefore
+	}
+	if from.After(claims.Expires) {
+		from = time.Time{}
+	}
+	return expiry.Lifetime{From: from, Until: claims.Expires}
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/rancher/fleet/pkg/expiry"
 )
 
 // jwt is an unsigned token with the given claims.
@@ -114,4 +116,25 @@ func FuzzParseClaims(f *testing.F) {
 			require.False(t, RenewalDue(c.IssuedAt, c.Expires).After(c.Expires) && c.IssuedAt.Before(c.Expires))
 		}
 	})
+}
+
+func TestTheLifeThatATokenClaims(t *testing.T) {
+	issued := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	expires := issued.AddDate(0, 0, 10)
+	from, until := issued.Unix(), expires.Unix()
+	for name, test := range map[string]struct {
+		token string
+		want  expiry.Lifetime
+	}{
+		"iat and exp":             {jwt(fmt.Sprintf(`{"sub":"a","iat":%d,"exp":%d}`, from, until)), expiry.Lifetime{From: issued, Until: expires}},
+		"nbf and exp":             {jwt(fmt.Sprintf(`{"sub":"a","nbf":%d,"exp":%d}`, from, until)), expiry.Lifetime{From: issued, Until: expires}},
+		"exp alone":               {jwt(fmt.Sprintf(`{"sub":"a","exp":%d}`, until)), expiry.Lifetime{Until: expires}},
+		"it ends before it began": {jwt(fmt.Sprintf(`{"sub":"a","iat":%d,"exp":%d}`, until, from)), expiry.Lifetime{Until: issued}},
+		"without an end":          {jwt(`{"sub":"a"}`), expiry.Lifetime{}},
+		"an end beyond time":      {jwt(`{"sub":"a","exp":1e300}`), expiry.Lifetime{}},
+		"no JWT":                  {"kubeconfig-user:abcdef", expiry.Lifetime{}},
+		"none":                    {"", expiry.Lifetime{}},
+	} {
+		assert.Equal(t, test.want, LifeOfToken(test.token), name)
+	}
 }

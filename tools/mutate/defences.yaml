@@ -201,35 +201,35 @@
 
 - name: the link-local addresses of a cloud are not dialled
   attacks: [18]
-  file: pkg/kube/linklocal.go
+  file: pkg/kube/clientconfig/linklocal.go
   find: 'err != nil || isLinkLocal(host) {'
   replace: 'err != nil || host == "" {'
   run: '^TestALinkLocalAddressBehindANameIsRefusedWhenItIsDialled$'
 
 - name: redirects are not followed
   attacks: [18]
-  file: pkg/kube/redirect.go
+  file: pkg/kube/clientconfig/transport.go
   find: 'case http.StatusMovedPermanently, http.StatusFound, http.StatusSeeOther, http.StatusTemporaryRedirect, http.StatusPermanentRedirect:'
   replace: 'case http.StatusTeapot:'
   run: '^TestARedirectIsNotFollowed$'
 
 - name: strict trusts the given CA alone
   attacks: [18]
-  file: pkg/kube/trust.go
+  file: pkg/kube/clientconfig/trust.go
   find: 'roots = x509.NewCertPool()'
   replace: 'roots, _ = x509.SystemCertPool()'
   run: '^TestAProxyIsTrustedOnItsOwn$'
 
 - name: kubeconfigs run no programs
   attacks: [19]
-  file: pkg/kube/kubeconfig.go
+  file: pkg/kube/clientconfig/kubeconfig.go
   find: 'case user.Exec != nil:'
   replace: 'case false:'
   run: '^TestKubeconfigIsRefusedByField$'
 
 - name: kubeconfigs read no files
   attacks: [19]
-  file: pkg/kube/kubeconfig.go
+  file: pkg/kube/clientconfig/kubeconfig.go
   find: 'case user.TokenFile != "":'
   replace: 'case false:'
   run: '^TestKubeconfigIsRefusedByField$'
@@ -309,7 +309,7 @@
 
 - name: an answer that repeats a token is not shown with it
   attacks: [11]
-  file: pkg/registration/steady.go
+  file: pkg/safetext/safetext.go
   find: 'text = credentials.ReplaceAllString(text, "(a credential)")'
   replace: ''
 
@@ -327,7 +327,7 @@
 
 - name: text of others has no control characters
   attacks: [15]
-  file: pkg/registration/text.go
+  file: pkg/safetext/safetext.go
   find: '!unicode.IsGraphic(r) || r == unicode.ReplacementChar'
   replace: 'r == unicode.ReplacementChar'
 
@@ -387,7 +387,7 @@
 
 - name: an agent that is told no mode of trust trusts the CA that it was given alone
   attacks: [18]
-  file: pkg/kube/kubeconfig.go
+  file: pkg/kube/clientconfig/kubeconfig.go
   find: 'case tlsMode == "" && len(cfg.CAData) > 0:'
   replace: 'case false:'
   run: '^TestAMissingModeWidensNoTrust$'

@@ -1,0 +1,176 @@
+package clientfactory
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/rancher/lasso/pkg/cache"
+	"github.com/rancher/lasso/pkg/client"
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	toolscache "k8s.io/client-go/tools/cache"
+	"k8s.io/client-go/util/workqueue"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/registration"
+)
+
+// caches is lasso's cache factory, which knows in addition what was asked of it, and keeps managedFields out of memory.
+type caches struct {
+	cache.SharedCacheFactory
+	options *cache.SharedCacheFactoryOptions
+
+	lock  sync.Mutex
+	known map[schema.GroupVersionKind]cached
+}
+
+// cached is one kind that is kept in memory.
+type cached struct {
+	gvk        schema.GroupVersionKind
+	gvr        schema.GroupVersionResource
+	namespaced bool
+	informer   toolscache.SharedIndexInformer
+}
+
+func newCaches(factory cache.SharedCacheFactory, options *cache.SharedCacheFactoryOptions) *caches {
+	return &caches{SharedCacheFactory: factory, options: options, known: map[schema.GroupVersionKind]cached{}}
+}
+
+// ForResourceKind is what controllers call to get their cache.
+func (c *caches) ForResourceKind(gvr schema.GroupVersionResource, kind string, namespaced bool) (toolscache.SharedIndexInformer, error) {
+	informer, err := c.SharedCacheFactory.ForResourceKind(gvr, kind, namespaced)
+	if err != nil {
+		return nil, err
+	}
+	c.lock.Lock()
+	defer c.lock.Unlock()
+	gvk := gvr.GroupVersion().WithKind(kind)
+	if _, ok := c.known[gvk]; ok {
+		return informer, nil
+	}
+	c.known[gvk] = cached{gvk: gvk, gvr: gvr, namespaced: namespaced, informer: informer}
+	return informer, informer.SetTransform(TrimForCache)
+}
+
+// all are the kinds asked for so far, ordered by name.
+func (c *caches) all() []cached {
+	c.lock.Lock()
+	defer c.lock.Unlock()
+	return slices.SortedFunc(maps.Values(c.known), func(a, b cached) int {
+		if a.gvk.String() < b.gvk.String() {
+			return -1
+		}
+		return 1
+	})
+}
+
+// unsynced are the kinds whose first list is not here yet.
+func (c *caches) unsynced() []string {
+	var kinds []string
+	for _, kind := range c.all() {
+		if !kind.informer.HasSynced() {
+			kinds = append(kinds, kind.gvk.Kind)
+		}
+	}
+	return kinds
+}
+
+// wait returns when every cache has its first list, and false when ctx ended before.
+func (c *caches) wait(ctx context.Context) bool {
+	var synced []toolscache.InformerSynced
+	for _, kind := range c.all() {
+		synced = append(synced, kind.informer.HasSynced)
+	}
+	return toolscache.WaitForCacheSync(ctx.Done(), synced...)
+}
+
+// alwaysHealthy keeps lasso from waiting for a healthy server after a failed list. That wait sleeps in steps of 15 seconds,
+// all caches one after the other, and goes on after the context has ended; an informer's own back-off does the same better.
+type alwaysHealthy struct {
+	client.SharedClientFactory
+}
+
+// IsHealthy is what lasso asks in that wait.
+func (alwaysHealthy) IsHealthy(context.Context) bool { return true }
+
+// TrimForCache drops what nobody here reads and what is often the larger half of an object, and what is larger than it may be
+// of a registration request, which strangers write.
+func TrimForCache(obj any) (any, error) {
+	switch obj := obj.(type) {
+	case *fleet.ClusterRegistration:
+		registration.Slim(obj)
+	case *fleet.Content:
+		obj.Content = nil // that it exists is all that the hub asks; its name says what is in it
+	}
+	if accessor, err := meta.Accessor(obj); err == nil {
+		accessor.SetManagedFields(nil)
+	}
+	return obj, nil
+}
+
+// managedSelector is the label that our own objects carry.
+const managedSelector = names.ManagedLabel + "=true"
+
+// notHelmReleases leaves out the Secrets in which Helm keeps its history: large, many, and none of the hub's business.
+const notHelmReleases = "type!=helm.sh/release.v1"
+
+// managedKinds are seen by the hub only where they carry the managed label. Without it the hub would keep every account,
+// role and lease of its cluster in memory.
+var managedKinds = []schema.GroupVersionKind{
+	coordinationv1.SchemeGroupVersion.WithKind("Lease"),
+	corev1.SchemeGroupVersion.WithKind("ServiceAccount"),
+	rbacv1.SchemeGroupVersion.WithKind("Role"),
+	rbacv1.SchemeGroupVersion.WithKind("RoleBinding"),
+	rbacv1.SchemeGroupVersion.WithKind("ClusterRole"),
+	rbacv1.SchemeGroupVersion.WithKind("ClusterRoleBinding"),
+}
+
+// NeedsManagedLabel reports whether the hub's caches hold only the objects of that kind which are labelled as managed.
+// One without the label is written and then never seen again: not repaired, not pruned.
+func NeedsManagedLabel(gvk schema.GroupVersionKind) bool {
+	for _, kind := range managedKinds {
+		if kind == gvk {
+			return true
+		}
+	}
+	return false
+}
+
+// hubScopes says what the hub's caches hold: see managedKinds; ConfigMaps of the system namespace; Secrets but Helm's;
+// all of everything else.
+func hubScopes(systemNamespace string) *cache.SharedCacheFactoryOptions {
+	tweaks := map[schema.GroupVersionKind]cache.TweakListOptionsFunc{
+		corev1.SchemeGroupVersion.WithKind("Secret"): func(o *metav1.ListOptions) { o.FieldSelector = notHelmReleases },
+	}
+	for _, kind := range managedKinds {
+		tweaks[kind] = func(o *metav1.ListOptions) { o.LabelSelector = managedSelector }
+	}
+	return &cache.SharedCacheFactoryOptions{
+		// A factory's own option for a namespace has no effect beside a shared controller factory: this one has.
+		KindNamespace: map[schema.GroupVersionKind]string{
+			corev1.SchemeGroupVersion.WithKind("ConfigMap"): systemNamespace,
+		},
+		KindTweakList: tweaks,
+	}
+}
+
+const (
+	clusterRetryBase = 2 * time.Second
+	clusterRetryMax  = 10 * time.Minute
+)
+
+// hubLimiters gives kinds a back-off of their own. There is no default for all kinds on purpose: lasso would share one
+// limiter between them, by namespace and name alone, and a failing Cluster would slow the Bundle of the same name.
+func hubLimiters() map[schema.GroupVersionKind]workqueue.TypedRateLimiter[any] {
+	return map[schema.GroupVersionKind]workqueue.TypedRateLimiter[any]{
+		fleet.SchemeGroupVersion.WithKind("Cluster"): workqueue.NewTypedItemExponentialFailureRateLimiter[any](clusterRetryBase, clusterRetryMax),
+	}
+}

@@ -1,0 +1,7 @@
+package names
+
+// Keys of a kubeconfig Secret.
+const (
+	KubeconfigKey  = "value"
+	APIServerCAKey = "apiServerCA"
+)

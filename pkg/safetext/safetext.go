@@ -1,0 +1,70 @@
+// Package safetext truncates and sanitizes untrusted text for conditions, logs and terminals.
+package safetext
+
+import (
+	"regexp"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// Printable is the beginning of a text of somebody's choice, at most limit characters, in one line: what cannot be printed
+// becomes a space.
+func Printable(text string, limit int) string {
+	count := 0
+	for i := range text {
+		if count++; count > limit {
+			text = text[:i]
+			break
+		}
+	}
+	return strings.TrimSpace(strings.Map(func(r rune) rune {
+		if !unicode.IsGraphic(r) || r == unicode.ReplacementChar {
+			return ' '
+		}
+		return r
+	}, text))
+}
+
+// ForTerminal is the beginning of a text of somebody's choice, as a person may see it: at most limit characters, then "...".
+// What a terminal acts on instead of showing it becomes a question mark, so that it is seen that something was there:
+// control characters and breaks of the line, those that turn the direction of writing, and what is no UTF-8.
+func ForTerminal(text string, limit int) string {
+	var shown strings.Builder
+	count := 0
+	for _, r := range text {
+		if count++; count > limit {
+			shown.WriteString("...")
+			break
+		}
+		if r == utf8.RuneError || unicode.In(r, unicode.C, unicode.Zl, unicode.Zp) {
+			r = '?'
+		}
+		shown.WriteRune(r)
+	}
+	return shown.String()
+}
+
+// localPort is the end of a connection that changes with each try: a condition that names it would be written anew
+// each time.
+var localPort = regexp.MustCompile(`(read|write|dial) (tcp|udp) \S+->`)
+
+// clockTime is in Go's words for a certificate that is out of time, and differs with each try as well.
+var clockTime = regexp.MustCompile(`current time \S+ is (after|before)`)
+
+// credentials are what a server, or a proxy on the way, may repeat in its answer.
+var credentials = regexp.MustCompile(`eyJ[\w-]+\.[\w-]*\.?[\w-]*|(?i:bearer)\s+\S+`)
+
+// StableError is what an error says, the same each time that the same happens, in one printable line of at most limit
+// characters, then "...", and without credentials. It is for conditions: one that reads otherwise at each try would be a
+// write, an event and another try without end.
+func StableError(text string, limit int) string {
+	text = Printable(text, 8*limit)
+	text = localPort.ReplaceAllString(text, "$1 $2 ")
+	text = clockTime.ReplaceAllString(text, "the hub's clock is $1")
+	text = credentials.ReplaceAllString(text, "(a credential)")
+	if utf8.RuneCountInString(text) > limit {
+		return Printable(text, limit) + "..."
+	}
+	return text
+}
