@@ -61,7 +61,8 @@ func ThisMachine(ctx context.Context, root, program, version string) (Machine, e
 	if err != nil {
 		return m, err
 	}
-	if m.Kubernetes, err = output(ctx, "", binaries.Kube, "kube-apiserver", "--version"); err != nil {
+	server := binaries.Command("kube-apiserver", []string{"--version"})
+	if m.Kubernetes, err = output(ctx, "", server.Path, server.Args...); err != nil {
 		return m, err
 	}
 	if m.Product, err = output(ctx, "", program, "--version"); err != nil {

@@ -19,14 +19,19 @@ import (
 // Binaries are the paths of what a control plane runs.
 type Binaries struct {
 	Etcd string
-	// Kube is one binary for all Kubernetes components; the first argument picks one.
+	// Kube is one binary for all Kubernetes components; the first argument picks one. With Prebuilt it is the API server.
 	Kube string
+	// Prebuilt is the directory with one binary per component, if KUBEBUILDER_ASSETS is in use.
+	Prebuilt string
+	// Version is the Kubernetes minor version, such as 1.37.
+	Version string
 	// NodeInit is the first process of a node, and PauseImage the archive of the image that each needs: only with nodes.
 	NodeInit, PauseImage string
 }
 
 // Build makes the binaries of one Kubernetes line in .lab/bin, unless those that are there were made from the same
-// modules. The first build of a line takes minutes; progress goes to out.
+// modules. The first build of a line takes minutes; progress goes to out. Binaries in KUBEBUILDER_ASSETS replace
+// DefaultVersion; other versions are always built.
 func Build(ctx context.Context, root, version string, out io.Writer) (Binaries, error) {
 	lines, err := Versions(root)
 	if err != nil {
@@ -38,7 +43,10 @@ func Build(ctx context.Context, root, version string, out io.Writer) (Binaries, 
 	if err := os.MkdirAll(binDir(root), 0o755); err != nil {
 		return Binaries{}, fmt.Errorf("folder of the lab's binaries: %w", err)
 	}
-	binaries, modules := plan(root, version)
+	binaries, modules, err := plan(ctx, root, version, out)
+	if err != nil {
+		return Binaries{}, err
+	}
 	for _, m := range modules {
 		if err := m.ensure(ctx, out); err != nil {
 			return Binaries{}, err
@@ -49,7 +57,10 @@ func Build(ctx context.Context, root, version string, out io.Writer) (Binaries, 
 
 // Built says whether Build would have nothing to do.
 func Built(root, version string) (bool, error) {
-	_, modules := plan(root, version)
+	_, modules, err := plan(context.Background(), root, version, io.Discard)
+	if err != nil {
+		return false, err
+	}
 	for _, m := range modules {
 		digest, err := m.digest()
 		if err != nil {
@@ -62,13 +73,22 @@ func Built(root, version string) (bool, error) {
 	return true, nil
 }
 
-func plan(root, version string) (Binaries, []module) {
-	bin := binDir(root)
-	binaries := Binaries{Etcd: filepath.Join(bin, "etcd"), Kube: filepath.Join(bin, "kube-"+version)}
-	return binaries, []module{
-		{dir: filepath.Join(kubeDir(root), "etcd"), target: binaries.Etcd},
-		{dir: filepath.Join(kubeDir(root), version), target: binaries.Kube, kubernetes: true},
+// plan returns the binaries to run, and the modules of those that are not prebuilt.
+func plan(ctx context.Context, root, version string, out io.Writer) (binaries Binaries, modules []module, err error) {
+	if dir := os.Getenv(assetsVariable); dir != "" && version == DefaultVersion {
+		if binaries, err = findPrebuilt(ctx, dir, out); err != nil {
+			return Binaries{}, nil, fmt.Errorf("%s=%s: %w; correct the variable, or unset it to build Kubernetes from its Go modules", assetsVariable, dir, err)
+		}
 	}
+	if binaries.Etcd == "" {
+		binaries.Etcd = filepath.Join(binDir(root), etcd)
+		modules = append(modules, module{dir: filepath.Join(kubeDir(root), etcd), target: binaries.Etcd})
+	}
+	if binaries.Kube == "" {
+		binaries.Kube, binaries.Version = filepath.Join(binDir(root), "kube-"+version), version
+		modules = append(modules, module{dir: filepath.Join(kubeDir(root), version), target: binaries.Kube, kubernetes: true})
+	}
+	return binaries, modules, nil
 }
 
 func binDir(root string) string { return filepath.Join(DefaultStateDir(root), binFolder) }

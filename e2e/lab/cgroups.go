@@ -15,9 +15,21 @@ import (
 // cgroupLimit bounds the wait for cgroups of which the last process has just ended.
 const cgroupLimit = 10 * time.Second
 
+const cgroupRoot = "/sys/fs/cgroup"
+
+// unifiedControllers returns the available controllers if the machine uses cgroup v2 only.
+func unifiedControllers() (controllers []string, unified bool) {
+	content, err := os.ReadFile(filepath.Join(cgroupRoot, "cgroup.controllers"))
+	return strings.Fields(string(content)), err == nil
+}
+
 // newCgroups are directories of this name, one in each cgroup hierarchy, below where this process is itself: what bounds us
 // bounds what we start.
 func newCgroups(name string) ([]string, error) {
+	if _, unified := unifiedControllers(); unified {
+		// In cgroup v2, a cgroup that contains processes, as ours does, cannot delegate controllers. The root is exempt.
+		return []string{filepath.Join(cgroupRoot, name)}, nil
+	}
 	table, err := os.ReadFile("/proc/self/mountinfo")
 	if err != nil {
 		return nil, fmt.Errorf("cgroups: %w", err)

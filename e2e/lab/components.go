@@ -81,7 +81,6 @@ func (c *ControlPlane) startEtcd(ctx context.Context) error {
 
 func (c *ControlPlane) startAPIServer(ctx context.Context) error {
 	args := []string{
-		apiServer,
 		"--etcd-servers=http://" + address(c.slot.port(portEtcd)),
 		"--advertise-address=127.0.0.1",
 		// A loopback address is refused in an EndpointSlice; without this the server complains all the time.
@@ -105,7 +104,7 @@ func (c *ControlPlane) startAPIServer(ctx context.Context) error {
 		args = append(args, "--audit-log-path="+c.path(fileAuditLog), "--audit-policy-file="+c.path(fileAuditPolicy),
 			"--audit-log-maxsize=100000") // megabytes; one file, the counts are of the whole run
 	}
-	spec := proc.Spec{Name: apiServer, Path: c.state.Binaries.Kube, Args: append(args, c.state.APIServerArgs...)}
+	spec := c.state.Binaries.Command(apiServer, append(args, c.state.APIServerArgs...))
 	if err := c.start(ctx, spec); err != nil {
 		return err
 	}
@@ -129,7 +128,6 @@ func (c *ControlPlane) listenArgs() []string {
 
 func (c *ControlPlane) startControllerManager(ctx context.Context) error {
 	args := []string{
-		controllerManager,
 		"--kubeconfig=" + c.path(fileInternal),
 		"--bind-address=127.0.0.1",
 		"--secure-port=" + strconv.Itoa(c.slot.port(portControllerManager)),
@@ -148,7 +146,7 @@ func (c *ControlPlane) startControllerManager(ctx context.Context) error {
 	if c.state.Nodes > 0 {
 		args = append(args, "--node-monitor-grace-period="+nodeGrace, "--node-monitor-period="+nodeMonitor)
 	}
-	spec := proc.Spec{Name: controllerManager, Path: c.state.Binaries.Kube, Args: append(args, c.state.ControllerManagerArgs...)}
+	spec := c.state.Binaries.Command(controllerManager, append(args, c.state.ControllerManagerArgs...))
 	if err := c.start(ctx, spec); err != nil {
 		return err
 	}
@@ -156,8 +154,7 @@ func (c *ControlPlane) startControllerManager(ctx context.Context) error {
 }
 
 func (c *ControlPlane) startScheduler(ctx context.Context) error {
-	spec := proc.Spec{Name: scheduler, Path: c.state.Binaries.Kube, Args: []string{
-		scheduler,
+	spec := c.state.Binaries.Command(scheduler, []string{
 		"--kubeconfig=" + c.path(fileInternal),
 		"--bind-address=127.0.0.1",
 		"--secure-port=" + strconv.Itoa(c.slot.port(portScheduler)),
@@ -167,7 +164,7 @@ func (c *ControlPlane) startScheduler(ctx context.Context) error {
 		"--leader-elect=false",
 		"--kube-api-qps=200",
 		"--kube-api-burst=400",
-	}}
+	})
 	if err := c.start(ctx, spec); err != nil {
 		return err
 	}

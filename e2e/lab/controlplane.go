@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -45,11 +46,18 @@ func Up(ctx context.Context, options Options) (*ControlPlane, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := checkExistingVersion(ctx, options); err != nil {
+		return nil, err
+	}
 	binaries, err := Build(ctx, options.Root, options.Version, options.Out)
 	if err != nil {
 		return nil, err
 	}
+	options.Version = binaries.Version
 	if options.Nodes > 0 {
+		if err := binaries.checkNodeComponents(); err != nil {
+			return nil, err
+		}
 		if err := buildNodeParts(ctx, options.Root, options.Out, &binaries); err != nil {
 			return nil, err
 		}
@@ -79,13 +87,33 @@ func Up(ctx context.Context, options Options) (*ControlPlane, error) {
 	return c, nil
 }
 
+// checkExistingVersion reports a version conflict before a build that takes minutes. prepare checks again under the lock.
+func checkExistingVersion(ctx context.Context, options Options) error {
+	old, err := readState(filepath.Join(options.StateDir, options.Name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	binaries, _, err := plan(ctx, options.Root, options.Version, io.Discard)
+	if err == nil && old.Version != binaries.Version {
+		return versionConflict(old, binaries.Version)
+	}
+	return err
+}
+
+func versionConflict(old state, version string) error {
+	return fmt.Errorf("%s exists with Kubernetes %s, not %s: take it down first (scripts/lab down %s)", old.Name, old.Version, version, old.Name)
+}
+
 // prepare makes a control plane ready to be started, or returns the one that runs.
 func prepare(ctx context.Context, dir string, options Options, binaries Binaries) (c *ControlPlane, running bool, err error) {
 	previous := -1
 	old, err := readState(dir)
 	switch {
 	case err == nil && old.Version != options.Version:
-		return nil, false, fmt.Errorf("%s exists with Kubernetes %s, not %s: take it down first (scripts/lab down %s)", old.Name, old.Version, options.Version, old.Name)
+		return nil, false, versionConflict(old, options.Version)
 	case err == nil && len(old.running(dir)) == old.components() && len(old.Pods) >= len(options.Pods) && old.Nodes >= options.Nodes:
 		c, err := Open(dir)
 		return c, true, err

@@ -100,9 +100,7 @@ func TestUpTakesUpWhatWasLeft(t *testing.T) {
 	newNamespace(t, clientOf(t, first), "kept")
 	require.Equal(t, pidsOf(t, first), pidsOf(t, detached(t, stateDir, "phoenix")), "what runs is not started again")
 	_, err := Up(ctx, Options{Name: "phoenix", StateDir: stateDir, Version: "1.36", Detached: true})
-	if built, _ := Built(mustRoot(t), "1.36"); built {
-		require.ErrorContains(t, err, "exists with Kubernetes 1.37")
-	}
+	require.ErrorContains(t, err, "exists with Kubernetes "+first.Version())
 
 	// As after a crash or a reboot. Our handle would wait for its children, so the record is what counts.
 	recorded, err := readState(first.Dir)
@@ -158,13 +156,6 @@ func TestBusyFolderIsExplainedWithoutTheKernelsWords(t *testing.T) {
 	_, err = lockFolder(dir)
 	require.ErrorContains(t, err, "another command is starting or ending")
 	require.NotContains(t, err.Error(), "unavailable")
-}
-
-func mustRoot(t *testing.T) string {
-	t.Helper()
-	root, err := FindRoot()
-	require.NoError(t, err)
-	return root
 }
 
 func serviceAddress(t *testing.T, c *ControlPlane) string {

@@ -113,14 +113,14 @@ func (c *ControlPlane) kubeletConfig(number int) map[string]any {
 
 func (c *ControlPlane) kubeletArgs(number int) []string {
 	dir := c.nodeDir(number)
-	return []string{
-		c.state.Binaries.Kube, kubelet,
+	spec := c.state.Binaries.Command(kubelet, []string{
 		"--config=" + filepath.Join(dir, fileKubelet),
 		"--kubeconfig=" + filepath.Join(dir, fileKubeconfig),
 		"--hostname-override=" + nodeName(number),
 		"--node-ip=" + c.slot.nodeAddress(number),
 		"--cert-dir=/var/lib/kubelet/pki",
-	}
+	})
+	return append([]string{spec.Path}, spec.Args...)
 }
 
 // podNetwork is a CNI configuration: the bridge that is there, and addresses of which all nodes keep one book.

@@ -3,15 +3,12 @@ package lab
 import (
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
-
-	"golang.org/x/sys/unix"
 )
 
 // cniFolder is where Debian has the CNI plugins.
@@ -32,6 +29,9 @@ var nodeTools = []struct{ program, debian string }{
 
 // CheckNodes says why this machine cannot have nodes; all that is missing is in one error.
 func CheckNodes() error {
+	if runtime.GOOS != "linux" {
+		return checkRights()
+	}
 	var missing []string
 	for _, tool := range nodeTools {
 		if _, err := exec.LookPath(tool.program); err != nil && !slices.Contains(missing, tool.debian) {
@@ -45,40 +45,24 @@ func CheckNodes() error {
 	return errors.Join(append(problems, checkRights(), checkCgroups())...)
 }
 
-// checkRights looks for the capabilities themselves: root in a container has few.
-func checkRights() error {
-	if os.Geteuid() != 0 {
-		return errors.New("nodes need root: they make namespaces, mounts and a network bridge")
-	}
-	status, err := os.ReadFile("/proc/self/status")
-	if err != nil {
-		return fmt.Errorf("rights of this process: %w", err)
-	}
-	_, after, _ := strings.Cut(string(status), "CapEff:")
-	held, err := strconv.ParseUint(strings.TrimSpace(strings.SplitN(after, "\n", 2)[0]), 16, 64)
-	if err != nil {
-		return fmt.Errorf("rights of this process: %w", err)
-	}
-	for name, bit := range map[string]int{"SYS_ADMIN": unix.CAP_SYS_ADMIN, "NET_ADMIN": unix.CAP_NET_ADMIN} {
-		if held&(1<<bit) == 0 {
-			return fmt.Errorf("nodes need the capability CAP_%s, which this root does not have (a container? run it privileged)", name)
-		}
-	}
-	return nil
-}
-
-// checkCgroups wants the first version, with which the nodes were made.
+// checkCgroups requires the memory controller, in cgroup v1 or v2.
 func checkCgroups() error {
+	if controllers, unified := unifiedControllers(); unified {
+		if !slices.Contains(controllers, "cpu") || !slices.Contains(controllers, "memory") {
+			return fmt.Errorf("nodes need the cpu and memory cgroup controllers, but %s has only %v", cgroupRoot, controllers)
+		}
+		return nil
+	}
 	dirs, err := newCgroups("x")
 	if err != nil {
 		return err
 	}
 	for _, dir := range dirs {
-		if strings.HasPrefix(dir, "/sys/fs/cgroup/memory/") {
+		if strings.HasPrefix(dir, cgroupRoot+"/memory/") {
 			return nil
 		}
 	}
-	return errors.New("nodes need cgroups of version 1 (/sys/fs/cgroup/memory); this machine has none (systemd.unified_cgroup_hierarchy=0 on the kernel's command line brings them back)")
+	return fmt.Errorf("nodes need cgroup v2, or cgroup v1 with the memory controller, mounted at %s", cgroupRoot)
 }
 
 // checkPlace refuses folders that a node does not see: it has others of its own in their place.

@@ -61,6 +61,12 @@ func (c *ControlPlane) startNode(ctx context.Context, number int) error {
 	if err != nil {
 		return err
 	}
+	if _, unified := unifiedControllers(); unified {
+		// A restarted node cannot join its old cgroup, which has delegated its controllers.
+		if err := removeCgroups(ctx, cgroups); err != nil {
+			return err
+		}
+	}
 	if c.state.Cgroups == nil {
 		c.state.Cgroups = map[string][]string{}
 	}
@@ -71,7 +77,7 @@ func (c *ControlPlane) startNode(ctx context.Context, number int) error {
 	return c.start(ctx, proc.Spec{
 		Name: name, Path: c.state.Binaries.NodeInit, Args: append(
 			[]string{"enter", c.nodeDir(number), filepath.Join(c.Dir, folderLogs, name), strings.Join(cgroups, ",")}, c.kubeletArgs(number)...),
-		Namespaces: syscall.CLONE_NEWPID | syscall.CLONE_NEWNS, Files: c.slot.files(),
+		Namespaces: nodeNamespaces, Files: c.slot.files(),
 	})
 }
 

@@ -30,8 +30,8 @@ const (
 
 // slot is a number that one control plane of this machine has to itself: its ports and its service range follow from it.
 //
-// It is held by an abstract Unix socket, which the kernel gives to one holder and takes back when the last process that
-// has it open ends. etcd and the nodes inherit it, so the slot of a detached control plane stays taken.
+// It is held by an abstract Unix socket (a file lock on macOS), which the kernel releases when the last process that
+// has it open exits. etcd and the nodes inherit it, so the slot of a detached control plane stays taken.
 type slot struct {
 	number int
 	lock   *os.File
@@ -62,21 +62,6 @@ func trySlot(number int) (*slot, error) {
 		}
 	}
 	return s, nil
-}
-
-// lockSlot takes a slot whatever its ports are used for; syscall.EADDRINUSE says that another has it.
-func lockSlot(number int) (*slot, error) {
-	name := "@fleet-lab-slot-" + strconv.Itoa(number)
-	listener, err := net.ListenUnix("unix", &net.UnixAddr{Name: name, Net: "unix"})
-	if err != nil {
-		return nil, err
-	}
-	lock, err := listener.File()
-	listener.Close() // lock is a duplicate and holds on
-	if err != nil {
-		return nil, fmt.Errorf("slot %d: %w", number, err)
-	}
-	return &slot{number: number, lock: lock}, nil
 }
 
 func portIsFree(port int) error {

@@ -5,9 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"strconv"
-	"strings"
 	"syscall"
 	"time"
 
@@ -17,7 +14,7 @@ import (
 // Identity names one process for good: ids are used again, the start time with the id is not before the next boot.
 type Identity struct {
 	PID int `json:"pid"`
-	// Started is in clock ticks since boot, as in /proc.
+	// Started is in clock ticks since boot on Linux, and in microseconds since 1970 on macOS.
 	Started uint64 `json:"started"`
 }
 
@@ -30,20 +27,20 @@ func (id Identity) Running(mark string) bool {
 	if err != nil || now != id {
 		return false
 	}
-	command, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", id.PID))
+	command, err := commandLine(id.PID)
 	return err == nil && bytes.Contains(command, []byte(mark))
 }
 
 // Signal sends a signal to the process. One that has ended, or is not the recorded one any more, is an error.
 func (id Identity) Signal(mark string, sig unix.Signal) error {
-	fd, err := unix.PidfdOpen(id.PID, 0)
+	h, err := openHandle(id.PID)
 	if err == nil {
-		defer unix.Close(fd)
+		defer h.close()
 	}
 	if err != nil || !id.Running(mark) {
 		return fmt.Errorf("process %d does not run", id.PID)
 	}
-	if err := unix.PidfdSendSignal(fd, sig, nil, 0); err != nil {
+	if err := h.signal(sig); err != nil {
 		return fmt.Errorf("%s to process %d: %w", unix.SignalName(sig), id.PID, err)
 	}
 	return nil
@@ -52,37 +49,37 @@ func (id Identity) Signal(mark string, sig unix.Signal) error {
 // End asks the process to end and kills it after the grace; it waits until the process is gone. A process that is not the
 // recorded one any more is left alone.
 func (id Identity) End(ctx context.Context, mark string, grace time.Duration) error {
-	// The descriptor is taken before the check, so that what was checked is what gets the signal.
-	fd, err := unix.PidfdOpen(id.PID, 0)
+	// The handle is taken before the check, so that what was checked is what gets the signal.
+	h, err := openHandle(id.PID)
 	if errors.Is(err, unix.ESRCH) || errors.Is(err, unix.EINVAL) {
 		return nil
 	}
 	if err != nil {
 		return fmt.Errorf("process %d: %w", id.PID, err)
 	}
-	defer unix.Close(fd)
+	defer h.close()
 	if !id.Running(mark) {
 		return nil
 	}
-	if err := unix.PidfdSendSignal(fd, unix.SIGTERM, nil, 0); err != nil && !errors.Is(err, unix.ESRCH) {
+	if err := h.signal(unix.SIGTERM); err != nil && !errors.Is(err, unix.ESRCH) {
 		return fmt.Errorf("SIGTERM to process %d: %w", id.PID, err)
 	}
-	ended, err := waitForEnd(ctx, fd, grace)
+	ended, err := waitForEnd(ctx, h, grace)
 	if ended || err != nil {
 		return err
 	}
-	if err := unix.PidfdSendSignal(fd, unix.SIGKILL, nil, 0); err != nil && !errors.Is(err, unix.ESRCH) {
+	if err := h.signal(unix.SIGKILL); err != nil && !errors.Is(err, unix.ESRCH) {
 		return fmt.Errorf("SIGKILL to process %d: %w", id.PID, err)
 	}
-	ended, err = waitForEnd(ctx, fd, 10*time.Second)
+	ended, err = waitForEnd(ctx, h, 10*time.Second)
 	if err == nil && !ended {
 		err = fmt.Errorf("process %d outlives SIGKILL", id.PID)
 	}
 	return err
 }
 
-// waitForEnd waits on the process's descriptor, which becomes readable when the process ends.
-func waitForEnd(ctx context.Context, fd int, limit time.Duration) (bool, error) {
+// waitForEnd reports whether the process exits within the limit.
+func waitForEnd(ctx context.Context, h handle, limit time.Duration) (bool, error) {
 	deadline := time.Now().Add(limit)
 	for {
 		if err := ctx.Err(); err != nil {
@@ -93,32 +90,12 @@ func waitForEnd(ctx context.Context, fd int, limit time.Duration) (bool, error) 
 			return false, nil
 		}
 		// Short turns, to notice the end of ctx.
-		wait := int(min(left, 100*time.Millisecond).Milliseconds()) + 1
-		n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, wait)
+		exited, err := h.exitsWithin(min(left, 100*time.Millisecond))
 		if err != nil && !errors.Is(err, syscall.EINTR) {
 			return false, fmt.Errorf("wait for the end of a process: %w", err)
 		}
-		if n > 0 {
+		if exited {
 			return true, nil
 		}
 	}
-}
-
-// identify reads a process's identity from /proc, also that of one that has ended and was not waited for.
-func identify(pid int) (Identity, error) {
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
-		return Identity{}, fmt.Errorf("process %d: %w", pid, err)
-	}
-	// The second field is the name, in brackets, and may contain anything. The third is the state, the 22nd the start.
-	end := bytes.LastIndexByte(stat, ')')
-	fields := strings.Fields(string(stat[end+1:]))
-	if end < 0 || len(fields) < 20 {
-		return Identity{}, fmt.Errorf("process %d: /proc/%d/stat is not understood", pid, pid)
-	}
-	started, err := strconv.ParseUint(fields[19], 10, 64)
-	if err != nil {
-		return Identity{}, fmt.Errorf("process %d: start time: %w", pid, err)
-	}
-	return Identity{PID: pid, Started: started}, nil
 }

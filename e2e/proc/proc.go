@@ -3,7 +3,8 @@
 // A child dies with its parent unless it was started detached; its output goes to a log file, whose end explains a
 // failure; and a process that was started by an earlier run is only touched when it provably is the one that was recorded.
 //
-// It imports the standard library and golang.org/x/sys only. Linux only.
+// It imports the standard library and golang.org/x/sys only. It supports Linux and macOS; on macOS, children survive a
+// parent that is killed.
 package proc
 
 import (
@@ -73,10 +74,8 @@ func Start(ctx context.Context, spec Spec) (*Process, error) {
 	cmd.ExtraFiles = spec.Files
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = 10 * time.Second
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Cloneflags: spec.Namespaces} // a Ctrl-C is for us; we end our children in order
-	if !spec.Detached {
-		cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
-	}
+	cmd.SysProcAttr = processAttributes(spec)
+	cmd.SysProcAttr.Setsid = true // a Ctrl-C is for us; we end our children in order
 	if err := startOnLastingThread(cmd); err != nil {
 		return nil, fmt.Errorf("start %s: %w", spec.Name, err)
 	}
@@ -88,7 +87,19 @@ func Start(ctx context.Context, spec Spec) (*Process, error) {
 		return nil, fmt.Errorf("start %s: %w", spec.Name, err)
 	}
 	go p.wait()
+	p.awaitCommandLine()
 	return p, nil
+}
+
+// awaitCommandLine waits for exec to complete. Linux resumes the parent before it publishes the child's arguments, and
+// until then Identity.Running would report that the child has exited.
+func (p *Process) awaitCommandLine() {
+	for p.Running() {
+		if command, err := commandLine(p.PID()); err != nil || len(command) > 0 {
+			return
+		}
+		time.Sleep(time.Millisecond)
+	}
 }
 
 func (p *Process) wait() {

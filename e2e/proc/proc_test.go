@@ -156,3 +156,14 @@ func TestTailShowsTheLastLines(t *testing.T) {
 	require.Equal(t, "two\nthree", Tail(log, 2))
 	require.Contains(t, Tail(log+".missing", 2), "no log")
 }
+
+func TestIdentityIsRunningAsSoonAsStartReturns(t *testing.T) {
+	log := filepath.Join(t.TempDir(), "log")
+	for range 200 {
+		p, err := Start(t.Context(), Spec{Name: "sleep", Path: "sleep", Args: []string{"600"}, Log: log})
+		require.NoError(t, err)
+		running := p.Identity().Running("600")
+		require.NoError(t, p.Kill())
+		require.True(t, running)
+	}
+}

@@ -118,7 +118,7 @@ func (d *demo) raise(ctx context.Context) error {
 	if err := group.Wait(); err != nil {
 		return err
 	}
-	d.step("control planes of Kubernetes %s are ready: a hub and two downstream clusters", d.version)
+	d.step("control planes of Kubernetes %s are ready: a hub and two downstream clusters", planes[0].Version())
 	if d.stage, err = stage.New(d.root, planes[0]); err != nil {
 		return err
 	}

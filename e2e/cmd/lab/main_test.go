@@ -2,7 +2,6 @@ package main
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/rancher/fleet/e2e/lab"
+	"github.com/rancher/fleet/e2e/proc"
 )
 
 // run runs the command as scripts/lab would, without ending the test's process.
@@ -74,21 +74,18 @@ func TestCallsThatCannotWorkExitWith2AndLeaveNothing(t *testing.T) {
 func TestStatusSaysWhoStartedAndDownLeavesDemosAlone(t *testing.T) {
 	stateDir := t.TempDir()
 	// A process of this identity and folder is as good as an API server.
-	self := exec.Command("/bin/sh", "-c", "read forever", filepath.Join(stateDir, "demo-hub"))
-	in, err := self.StdinPipe()
+	log := filepath.Join(stateDir, "demo-hub.log")
+	server, err := proc.Start(t.Context(), proc.Spec{Name: "server", Path: "tail", Args: []string{"-f", log}, Log: log})
 	require.NoError(t, err)
-	require.NoError(t, self.Start())
-	t.Cleanup(func() { in.Close(); _ = self.Wait() })
-	stat, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(self.Process.Pid), "stat"))
-	require.NoError(t, err)
-	started := strings.Fields(string(stat))[21]
+	t.Cleanup(func() { require.NoError(t, server.Kill()) })
+	started := strconv.FormatUint(server.Identity().Started, 10)
 
 	record := func(name, startedBy, processes string) {
 		require.NoError(t, os.Mkdir(filepath.Join(stateDir, name), 0o700))
 		content := `{"name":"` + name + `","version":"1.37","startedBy":"` + startedBy + `","detached":true,"processes":{` + processes + `}}`
 		require.NoError(t, os.WriteFile(filepath.Join(stateDir, name, "lab.json"), []byte(content), 0o600))
 	}
-	record("demo-hub", lab.ByDemo, `"kube-apiserver":{"pid":`+strconv.Itoa(self.Process.Pid)+`,"started":`+started+`}`)
+	record("demo-hub", lab.ByDemo, `"kube-apiserver":{"pid":`+strconv.Itoa(server.PID())+`,"started":`+started+`}`)
 	record("edge", lab.ByLab, "")
 	out, err := run(t, "--state-dir", stateDir, "status")
 	require.NoError(t, err)
