@@ -1,8 +1,10 @@
 # The image of both roles. scripts/package writes the same one without Docker.
 #
-#   docker build --build-arg VERSION=v1.2.3 -t rancher/fleet:v1.2.3 -t rancher/fleet-agent:v1.2.3 .
+#   docker build --build-arg VERSION=v1.2.3 -t registry.example.com/fleet:v1.2.3 -t registry.example.com/fleet-agent:v1.2.3 .
 ARG GO=1.26
-FROM --platform=$BUILDPLATFORM golang:${GO} AS build
+# Any image with Go and bash.
+ARG BUILD_IMAGE=docker.io/library/golang:${GO}
+FROM --platform=$BUILDPLATFORM ${BUILD_IMAGE} AS build
 ARG VERSION=dev
 # Without defaults, which would take the place of the platform that is asked for.
 ARG TARGETOS
@@ -12,11 +14,12 @@ COPY go.mod go.sum ./
 COPY pkg/apis/go.mod pkg/apis/go.sum pkg/apis/
 RUN go mod download
 COPY . .
-RUN GOOS=$TARGETOS GOARCH=$TARGETARCH VERSION=$VERSION scripts/build && mkdir /tmp/empty
+RUN GOOS=$TARGETOS GOARCH=$TARGETARCH VERSION=$VERSION scripts/build
+# COPY keeps the mode of a directory only if it is inside the one that is copied.
+RUN mkdir -p /rootfs/usr && mv bin /rootfs/usr/ && cp -R package/etc /rootfs/ && chmod -R a+rX /rootfs && mkdir -m 1777 /rootfs/tmp
 
 FROM scratch
-COPY --from=build /src/bin/ /usr/bin/
-COPY --from=build --chmod=1777 /tmp/empty /tmp
+COPY --from=build /rootfs/ /
 ENV PATH=/usr/bin HOME=/tmp
 USER 1000:1000
 ENTRYPOINT ["fleet"]

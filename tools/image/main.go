@@ -28,10 +28,11 @@ func main() {
 	program := flag.String("program", "fleet", "what the binary is called in the image")
 	links := flag.String("links", "fleetagent,fleetcontroller", "other names of the binary in the image")
 	archiveOnly := flag.Bool("archive-only", false, "write no OCI layout")
+	upload := flag.Bool("push", false, "upload the images to the registry in -names instead of writing files")
 	flag.Parse()
 	r := release{
 		Version: *version, Revision: *revision, Created: time.Unix(*created, 0).UTC(),
-		Names: strings.Split(*names, ","), Program: *program, Links: list(*links), ArchiveOnly: *archiveOnly,
+		Names: strings.Split(*names, ","), Program: *program, Links: list(*links), ArchiveOnly: *archiveOnly, Push: *upload,
 	}
 	if err := run(r, *out, flag.Args()); err != nil {
 		fmt.Fprintln(os.Stderr, "image:", err)
@@ -57,12 +58,17 @@ func run(r release, out string, args []string) error {
 		if err != nil {
 			return err
 		}
+		all = append(all, one)
+	}
+	if r.Push {
+		return push(r, all)
+	}
+	for _, one := range all {
 		path := filepath.Join(out, fmt.Sprintf("%s-%s-%s-image.tar", r.Program, r.Version, strings.ReplaceAll(one.platform.String(), "/", "-")))
 		if err := writeArchive(path, r, one.image); err != nil {
 			return err
 		}
 		fmt.Println(path)
-		all = append(all, one)
 	}
 	if r.ArchiveOnly {
 		return nil

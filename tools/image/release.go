@@ -22,6 +22,8 @@ type release struct {
 	Program     string
 	Links       []string
 	ArchiveOnly bool
+	// Push uploads the images instead of writing files.
+	Push bool
 }
 
 // image has the binary under its three names, and nothing else: no shell, no other file that could be run.

@@ -82,19 +82,24 @@ func sortedManifest(content []byte) ([]byte, error) {
 	return json.Marshal(manifest)
 }
 
-// writeLayout writes all images as an OCI layout in a tar.
-func writeLayout(path string, r release, all []made) error {
+// indexOf combines the images into one multi-platform image.
+func indexOf(all []made) v1.ImageIndex {
 	index := mutate.IndexMediaType(empty.Index, types.OCIImageIndex)
 	for _, one := range all {
 		index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: one.image, Descriptor: v1.Descriptor{Platform: &one.platform}})
 	}
+	return index
+}
+
+// writeLayout writes all images as an OCI layout in a tar.
+func writeLayout(path string, r release, all []made) error {
 	folder, err := os.MkdirTemp("", "fleet-image-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(folder)
 	outer := mutate.AppendManifests(mutate.IndexMediaType(empty.Index, types.OCIImageIndex), mutate.IndexAddendum{
-		Add: index, Descriptor: v1.Descriptor{Annotations: map[string]string{"org.opencontainers.image.ref.name": r.Version}},
+		Add: indexOf(all), Descriptor: v1.Descriptor{Annotations: map[string]string{"org.opencontainers.image.ref.name": r.Version}},
 	})
 	if _, err := layout.Write(folder, outer); err != nil {
 		return fmt.Errorf("OCI layout: %w", err)

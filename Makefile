@@ -1,0 +1,42 @@
+# Shortcuts for scripts/, which also read VERSION, REGISTRY and PLATFORMS.
+PREFIX ?= $(HOME)/.local
+
+.PHONY: build install test test-unit test-integration test-e2e test-full lint generate ci demo package push help
+
+build: ## Build bin/fleet
+	scripts/build
+
+install: build ## Install the binary in PREFIX/bin and the charts in PREFIX/share/fleet/charts
+	package/stamp-charts "$(DESTDIR)$(PREFIX)/share/fleet/charts"
+	mkdir -p "$(DESTDIR)$(PREFIX)/bin"
+	install -m 755 bin/fleet "$(DESTDIR)$(PREFIX)/bin/fleet"
+
+test: ## Run the normal set of tests
+	scripts/test
+
+test-unit test-integration test-e2e: ## Run one tier; FILTER selects a package or suite
+	scripts/test $(@:test-%=%) $(if $(FILTER),'$(FILTER)')
+
+test-full: ## Run all tests, including the slow ones
+	scripts/test --full
+
+lint: ## Run the linters; CHECK selects one
+	scripts/lint $(CHECK)
+
+generate: ## Regenerate code, CRDs and reference pages
+	scripts/generate
+
+ci: ## Run everything that a change must pass
+	.ci/run
+
+demo: ## Run the demo on local control planes
+	scripts/demo
+
+package: ## Write binaries, images and charts to dist/package
+	scripts/package
+
+push: ## Package, then upload images and charts to REGISTRY
+	scripts/package --push
+
+help: ## List the targets
+	@awk -F ':.*## ' '/^[a-z].*## / { printf "%-37s %s\n", $$1, $$2 }' Makefile
