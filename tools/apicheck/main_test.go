@@ -1,0 +1,52 @@
+package main
+
+import (
+	"os"
+	"slices"
+	"testing"
+	"testing/fstest"
+)
+
+// checkout writes a module with one package for each directory in sources.
+func checkout(t *testing.T, sources map[string]string) string {
+	t.Helper()
+	files := fstest.MapFS{"go.mod": {Data: []byte("module m\n\ngo 1.26.0\n")}}
+	for dir, source := range sources {
+		files[dir+"/p.go"] = &fstest.MapFile{Data: []byte("package p\n" + source)}
+	}
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, files); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+func TestIncompatibleChanges(t *testing.T) {
+	old := checkout(t, map[string]string{"a": "type T struct{ X int }", "b": "", "internal/c": "var C int"})
+	for name, test := range map[string]struct {
+		sources     map[string]string
+		removedOnly bool
+		want        []string
+	}{
+		"added field":         {map[string]string{"a": "type T struct{ X, Y int }", "b": ""}, false, nil},
+		"changed field":       {map[string]string{"a": "type T struct{ X string }", "b": ""}, false, []string{"m/a: T.X: changed from int to string"}},
+		"removals":            {map[string]string{"a": "type T struct{}"}, true, []string{"m/a: T.X: removed", "m/b: removed"}},
+		"moved with an alias": {map[string]string{"a": `import b "m/b"; type T = b.T`, "b": "type T struct{ X int }"}, true, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			got, err := incompatibleChanges(old, checkout(t, test.sources), []string{"./..."}, test.removedOnly)
+			if err != nil || !slices.Equal(got, test.want) {
+				t.Fatalf("got %q, %v; want %q", got, err, test.want)
+			}
+		})
+	}
+}
+
+func TestPackagesThatCannotBeComparedAreAnError(t *testing.T) {
+	dir := checkout(t, map[string]string{"broken": "var X Undefined"})
+	for _, pattern := range []string{"./broken", "m/missing/..."} {
+		if _, err := incompatibleChanges(dir, dir, []string{pattern}, false); err == nil {
+			t.Errorf("%s: no error", pattern)
+		}
+	}
+}
