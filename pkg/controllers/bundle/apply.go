@@ -30,35 +30,18 @@ type results struct {
 	created  int
 	behind   bool
 	problems map[types.NamespacedName]string
-	errs     []error
 	retry    error
 }
 
 // applyAll writes the changes, several at a time. What fails for one cluster holds up no other.
 func (h *handler) applyAll(changes []change) *results {
 	r := &results{problems: map[types.NamespacedName]string{}}
-	var writers sync.WaitGroup
-	next := make(chan change)
-	for range min(bundleWrites, len(changes)) {
-		writers.Go(func() {
-			for c := range next {
-				h.slots <- struct{}{}
-				err := h.applyOne(c)
-				<-h.slots
-				r.note(c, err)
-			}
-		})
-	}
-	for _, c := range changes {
-		next <- c
-	}
-	close(next)
-	writers.Wait()
-	r.retry = bounded(r.errs)
+	r.retry = h.each(len(changes), func(i int) error { return r.note(changes[i], h.applyOne(changes[i])) })
 	return r
 }
 
-func (r *results) note(c change, err error) {
+// note records the result of a change, and returns its error if a retry may help.
+func (r *results) note(c change, err error) error {
 	r.lock.Lock()
 	defer r.lock.Unlock()
 	switch {
@@ -71,9 +54,10 @@ func (r *results) note(c change, err error) {
 	default:
 		r.problems[c.key] = err.Error()
 		if isRetried(err) {
-			r.errs = append(r.errs, fmt.Errorf("cluster %s: %w", c.key, err))
+			return fmt.Errorf("cluster %s: %w", c.key, err)
 		}
 	}
+	return nil
 }
 
 // isRetried says whether trying again may help: not where the API server refused the object itself, nor where its
@@ -114,7 +98,7 @@ func (h *handler) applyOne(c change) error {
 		before := c.place.deployment
 		c.place.deployment = written
 		if err := h.dropCopies(before, written); err != nil {
-			h.swept.Store(written.Namespace, sweep{failed: true}) // the deployment does not name them any more
+			h.state.sweeps.set(written.Namespace, sweep{failed: true}) // the deployment does not name them any more
 			return err
 		}
 	}

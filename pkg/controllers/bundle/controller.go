@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	core "github.com/rancher/wrangler/v3/pkg/generated/controllers/core/v1"
@@ -64,22 +63,7 @@ type handler struct {
 	manifests *cache.LRUExpireCache
 	slots     chan struct{}
 	waker     *kube.Waker
-	// settled is, by the UID of each deployment, what it was last found to be in order for.
-	settled sync.Map
-	// looked is, by the UID of each deployment, for which version of it the ConfigMaps that it needs were read.
-	looked sync.Map
-	// whole is, by the UID of each Content, the generation of it that is known to hold what its name says.
-	whole sync.Map
-	// sizes is how many clusters each bundle had when it was looked at last.
-	sizes sync.Map
-	// reported is when the status of each bundle was written last.
-	reported sync.Map
-	// missing is since when a bundle is gone that left something behind, kept what was found to stay of it.
-	missing, kept sync.Map
-	// behind is how long a bundle waits if something of it is not as the cache has it once more.
-	behind sync.Map
-	// swept is, by the namespace of each cluster, when copies that nobody needs were looked for there.
-	swept sync.Map
+	state     state
 }
 
 func newHandler(deps Deps) *handler {
@@ -115,7 +99,7 @@ func (h *handler) onChange(key string, bundle *fleet.Bundle) (*fleet.Bundle, err
 		}
 		return bundle, nil
 	}
-	h.seen(key)
+	h.state.bundles.update(key, func(s *bundleState) { s.missingSince, s.kept = time.Time{}, verdict{} })
 	if !slices.Contains(bundle.Finalizers, names.BundleFinalizer) {
 		updated := bundle.DeepCopy()
 		updated.Finalizers = append(updated.Finalizers, names.BundleFinalizer)

@@ -170,7 +170,7 @@ func (h *handler) areDue(p *place) (bool, error) {
 		return true, nil
 	}
 	version := p.deployment.ResourceVersion
-	looked, _ := h.looked.Load(p.deployment.UID)
+	looked := h.state.deployments.get(p.deployment.UID).configMapsRead
 	live := p.deployment.Status.DownstreamResourcesGeneration != generation && looked != version
 	for _, obj := range p.copies.objects {
 		there, err := h.isThere(obj, live)
@@ -179,7 +179,7 @@ func (h *handler) areDue(p *place) (bool, error) {
 		}
 	}
 	if live {
-		h.looked.Store(p.deployment.UID, version)
+		h.state.deployments.update(p.deployment.UID, func(s *deploymentState) { s.configMapsRead = version })
 	}
 	return false, nil
 }

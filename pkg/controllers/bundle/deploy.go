@@ -3,7 +3,6 @@ package bundle
 import (
 	"errors"
 	"fmt"
-	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -51,7 +50,7 @@ func (h *handler) deployAll(bundle *fleet.Bundle) error {
 		return err
 	}
 	in.still = still
-	h.sizes.Store(bundle.Namespace+"/"+bundle.Name, len(in.targets))
+	h.state.bundles.update(bundle.Namespace+"/"+bundle.Name, func(s *bundleState) { s.clusters = len(in.targets) })
 	if err := checkValues(in); err != nil {
 		return err
 	}
@@ -86,16 +85,14 @@ func (h *handler) deployAll(bundle *fleet.Bundle) error {
 func (h *handler) goOn(bundle *fleet.Bundle, out outcome) {
 	key := bundle.Namespace + "/" + bundle.Name
 	if !out.behind {
-		h.behind.Delete(key)
+		h.state.bundles.update(key, func(s *bundleState) { s.staleBackoff = 0 })
 		if out.more {
 			h.Bundles.EnqueueAfter(bundle.Namespace, bundle.Name, 0)
 		}
 		return
 	}
-	known, _ := h.behind.Load(key)
-	last, _ := known.(time.Duration)
-	h.behind.Store(key, min(2*last+soon, kube.RecentLife))
-	h.Bundles.EnqueueAfter(bundle.Namespace, bundle.Name, last)
+	last := h.state.bundles.update(key, func(s *bundleState) { s.staleBackoff = min(2*s.staleBackoff+soon, kube.RecentLife) })
+	h.Bundles.EnqueueAfter(bundle.Namespace, bundle.Name, last.staleBackoff)
 }
 
 // checkValues keeps a bundle waiting whose values are not there: with others, or none, something else would be deployed.

@@ -124,19 +124,12 @@ func (h *handler) keep(key string, d doubt, kept int) {
 	if now.why == "" {
 		now.why = "it was of an earlier definition or namespace"
 	}
-	known, _ := h.kept.Swap(key, now)
-	if before, _ := known.(verdict); before.about == now.about && before.why == now.why {
+	before := h.state.bundles.update(key, func(s *bundleState) { s.kept = now }).kept
+	if before.about == now.about && before.why == now.why {
 		return
 	}
 	logrus.WithField("bundle", key).WithField("deployments", kept).
 		Warnf("A bundle is gone and %s: what it deployed stays on its clusters. To remove it, make the bundle again and delete it alone, or delete its BundleDeployments", now.why)
-}
-
-// isKept says that what a bundle left behind was found not long ago to stay.
-func (h *handler) isKept(key string) bool {
-	known, _ := h.kept.Load(key)
-	v, ok := known.(verdict)
-	return ok && h.Clock.Now().Before(v.until)
 }
 
 // isLeaving says that a deployment is being removed already.

@@ -1,6 +1,7 @@
 package bundle
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -98,18 +99,15 @@ func (h *handler) dropValues(bundle *fleet.Bundle) error {
 // bury removes what a bundle left behind that is gone: one that lost its finalizer, while no hub was there to see it.
 func (h *handler) bury(key string) error {
 	namespace, name, _ := strings.Cut(key, "/")
-	h.sizes.Delete(key)
-	h.reported.Delete(key)
-	h.behind.Delete(key)
 	existing, err := h.existing(namespace, name)
 	if err != nil {
 		return err
 	}
 	if len(existing) == 0 {
-		h.seen(key)
+		h.state.bundles.delete(key)
 		return nil
 	}
-	if h.isKept(key) || h.mayComeBack(namespace, name) {
+	if h.Clock.Now().Before(h.state.bundles.get(key).kept.until) || h.mayComeBack(namespace, name) {
 		return nil
 	}
 	live, err := found(h.Bundles.Get(namespace, name, metav1.GetOptions{}))
@@ -128,18 +126,11 @@ func (h *handler) bury(key string) error {
 // mayComeBack says whether a bundle is not missing for long enough yet, and has it looked at again when it is.
 func (h *handler) mayComeBack(namespace, name string) bool {
 	now := h.Clock.Now()
-	known, _ := h.missing.LoadOrStore(namespace+"/"+name, now)
-	since, ok := known.(time.Time)
-	left := missingFor - now.Sub(since)
-	if !ok || left <= 0 {
+	before := h.state.bundles.update(namespace+"/"+name, func(s *bundleState) { s.missingSince = cmp.Or(s.missingSince, now) })
+	left := missingFor - now.Sub(cmp.Or(before.missingSince, now))
+	if left <= 0 {
 		return false
 	}
 	h.Bundles.EnqueueAfter(namespace, name, left)
 	return true
-}
-
-// seen notes that nothing is known to be left behind of a bundle that is gone.
-func (h *handler) seen(key string) {
-	h.missing.Delete(key)
-	h.kept.Delete(key)
 }

@@ -252,7 +252,7 @@ func (h *handler) place(bundle *fleet.Bundle, c *fleet.Cluster, deployments map[
 		p.blocked = clone.Message(c)
 	}
 	if p.deployment != nil {
-		p.settled = h.settledAs(p.deployment.UID)
+		p.settled = h.state.deployments.get(p.deployment.UID).settled
 	}
 	p.secret, err = h.valuesOf(p.namespace, bundle.Name, p.deployment)
 	return p, err

@@ -2,6 +2,7 @@ package bundle
 
 import (
 	"fmt"
+	"maps"
 	"sync"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -29,7 +30,7 @@ func (h *handler) prune(in *input) error {
 		return fmt.Errorf("reading the bundle before its deployments are removed: %w", err)
 	}
 	if live == nil || live.UID != in.bundle.UID || live.Generation != in.bundle.Generation || live.DeletionTimestamp != nil ||
-		!sameLabels(live.Labels, in.bundle.Labels) {
+		!maps.Equal(live.Labels, in.bundle.Labels) {
 		return nil // its event goes on with it
 	}
 	now, err := h.observeLive(in, due)
@@ -40,18 +41,6 @@ func (h *handler) prune(in *input) error {
 		return err
 	}
 	return h.each(len(due), func(i int) error { return h.remove(in, now, due[i]) })
-}
-
-func sameLabels(a, b map[string]string) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	for key, value := range a {
-		if have, ok := b[key]; !ok || have != value {
-			return false
-		}
-	}
-	return true
 }
 
 func (h *handler) remove(in *input, now *current, r target.Removal) error {

@@ -70,7 +70,7 @@ func (h *handler) ensureContent(bundle *fleet.Bundle, res resources) error {
 	made, err := h.Contents.Create(object)
 	switch {
 	case err == nil:
-		h.whole.Store(made.UID, made.Generation)
+		h.state.contents.set(made.UID, made.Generation+1)
 		h.contents.Created(&fleet.Content{ObjectMeta: made.ObjectMeta})
 		return nil
 	case apierrors.IsAlreadyExists(err):
@@ -98,8 +98,7 @@ func contentOf(bundle *fleet.Bundle) (*fleet.Content, error) {
 // repairContent fills a Content anew that is empty or damaged. The cache lacks what it holds, so each generation that was not
 // written here is read once.
 func (h *handler) repairContent(bundle *fleet.Bundle, cached *fleet.Content) error {
-	known, _ := h.whole.Load(cached.UID)
-	if generation, ok := known.(int64); ok && generation >= cached.Generation {
+	if cached.Generation < h.state.contents.get(cached.UID) {
 		return nil
 	}
 	live, err := found(h.Contents.Get(cached.Name, metav1.GetOptions{}))
@@ -122,6 +121,6 @@ func (h *handler) repairContent(bundle *fleet.Bundle, cached *fleet.Content) err
 		logrus.WithField("bundle", bundle.Namespace+"/"+bundle.Name).Warnf("A content is written anew: %v", damage)
 		live = written
 	}
-	h.whole.Store(live.UID, live.Generation)
+	h.state.contents.set(live.UID, live.Generation+1)
 	return nil
 }

@@ -1,8 +1,6 @@
 package bundle
 
 import (
-	"k8s.io/apimachinery/pkg/types"
-
 	"github.com/rancher/fleet/pkg/target"
 )
 
@@ -41,17 +39,11 @@ func seenAs(in *input, t target.Target, step target.Step, p *place) settled {
 	return s
 }
 
-func (h *handler) settledAs(uid types.UID) settled {
-	known, _ := h.settled.Load(uid)
-	s, _ := known.(settled)
-	return s
-}
-
 // remember keeps what was found to be in order.
 func (h *handler) remember(in *input) {
 	for _, p := range in.places {
 		if p.deployment != nil && p.settled.deployment != "" {
-			h.settled.Store(p.deployment.UID, p.settled)
+			h.state.deployments.update(p.deployment.UID, func(s *deploymentState) { s.settled = p.settled })
 		}
 	}
 }

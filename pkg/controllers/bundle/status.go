@@ -1,6 +1,7 @@
 package bundle
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -53,12 +54,7 @@ func (h *handler) report(in *input, out outcome, res resources) error {
 
 // pause is how long the status of a bundle is still to rest.
 func (h *handler) pause(bundle *fleet.Bundle) time.Duration {
-	last, _ := h.reported.Load(bundle.Namespace + "/" + bundle.Name)
-	at, ok := last.(time.Time)
-	if !ok {
-		return 0
-	}
-	return statusPause - h.Clock.Now().Sub(at)
+	return statusPause - h.Clock.Since(h.state.bundles.get(bundle.Namespace+"/"+bundle.Name).statusWrittenAt)
 }
 
 func (h *handler) setReady(status *fleet.BundleStatus, value metav1.ConditionStatus, reason, text string) {
@@ -67,7 +63,7 @@ func (h *handler) setReady(status *fleet.BundleStatus, value metav1.ConditionSta
 
 func (h *handler) writeStatus(bundle *fleet.Bundle, mutate func(*fleet.BundleStatus)) error {
 	_, err := kube.UpdateStatus(h.Bundles, bundle.Namespace, bundle.Name, func(b *fleet.Bundle) *fleet.BundleStatus { return &b.Status }, mutate)
-	h.reported.Store(bundle.Namespace+"/"+bundle.Name, h.Clock.Now())
+	h.state.bundles.update(bundle.Namespace+"/"+bundle.Name, func(s *bundleState) { s.statusWrittenAt = h.Clock.Now() })
 	return err
 }
 
@@ -111,7 +107,7 @@ func entriesOf(in *input, out outcome) map[types.NamespacedName]summary.Entry {
 			entry.State = summary.State(p.deployment) // what is held back makes it out of sync, and not late
 		}
 		if entry.State != fleet.Ready {
-			entry.Message = firstOf(out.problems[key], p.blocked, entry.Message, out.plan.Place[key].Wait)
+			entry.Message = cmp.Or(out.problems[key], p.blocked, entry.Message, out.plan.Place[key].Wait)
 		}
 		entries[key] = entry
 	}
@@ -125,15 +121,6 @@ func entriesOf(in *input, out outcome) map[types.NamespacedName]summary.Entry {
 		entries[r.Key()] = entry
 	}
 	return entries
-}
-
-func firstOf(texts ...string) string {
-	for _, text := range texts {
-		if text != "" {
-			return text
-		}
-	}
-	return ""
 }
 
 func compareKeys(a, b types.NamespacedName) int {

@@ -45,8 +45,7 @@ func (h *handler) sweepCopies(in *input) error {
 }
 
 func (h *handler) sweepPlace(namespace string) error {
-	known, _ := h.swept.Load(namespace)
-	last, _ := known.(sweep)
+	last := h.state.sweeps.get(namespace)
 	began := h.Clock.Now()
 	if began.Sub(last.at) < kube.SweepInterval {
 		return nil
@@ -73,19 +72,12 @@ func (h *handler) sweepPlace(namespace string) error {
 			return err
 		}
 	}
-	if !waits {
-		h.noteSwept(namespace, known, began)
-	}
+	h.state.sweeps.update(namespace, func(s *sweep) {
+		if !waits && *s == last { // a failure recorded in the meantime needs another sweep
+			*s = sweep{at: began}
+		}
+	})
 	return nil
-}
-
-// noteSwept keeps what was noted meanwhile, which is that there is something to look for again.
-func (h *handler) noteSwept(namespace string, known any, at time.Time) {
-	if known == nil {
-		h.swept.LoadOrStore(namespace, sweep{at: at})
-		return
-	}
-	h.swept.CompareAndSwap(namespace, known, sweep{at: at})
 }
 
 // copiedTo are the copies in a cluster's namespace, ConfigMaps among them only if they are asked for.

@@ -36,8 +36,7 @@ func (h *handler) watch(ctx context.Context) {
 
 // unhurried is how long the reports about a bundle are gathered.
 func (h *handler) unhurried(namespace, name string) time.Duration {
-	size, _ := h.sizes.Load(namespace + "/" + name)
-	n, _ := size.(int)
+	n := h.state.bundles.get(namespace + "/" + name).clusters
 	return min(latest, soon+time.Duration(n)*perCluster)
 }
 
@@ -54,8 +53,7 @@ func (h *handler) onDeployment(before, now *fleet.BundleDeployment) {
 		delay := h.unhurried(namespace, name)
 		if now == nil {
 			h.deployments.Deleted(bd.UID)
-			h.settled.Delete(bd.UID)
-			h.looked.Delete(bd.UID)
+			h.state.deployments.delete(bd.UID)
 			delay = soon
 		} else {
 			h.deployments.Seen(now)
@@ -124,7 +122,7 @@ func (h *handler) onNamespace(before, now *corev1.Namespace) {
 		return
 	}
 	if now == nil {
-		h.swept.Delete(before.Name)
+		h.state.sweeps.delete(before.Name)
 	}
 	for _, ns := range []*corev1.Namespace{before, now} {
 		if ns != nil {
@@ -169,7 +167,7 @@ func (h *handler) onContent(before, now *fleet.Content) {
 		}
 	} else {
 		h.contents.Deleted(before.UID)
-		h.whole.Delete(before.UID)
+		h.state.contents.delete(before.UID)
 	}
 	needed, err := h.Deployments.Cache().GetByIndex(deploymentsByContent, before.Name)
 	if err != nil {

@@ -1,0 +1,63 @@
+package bundle
+
+import (
+	"sync"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+)
+
+// state is what the handler keeps between reconciles. Losing it on a restart only costs reads and time.
+type state struct {
+	bundles     table[string, bundleState] // by namespace/name
+	deployments table[types.UID, deploymentState]
+	contents    table[types.UID, int64] // the first generation of each Content that is not verified yet
+	sweeps      table[string, sweep]    // by cluster namespace
+}
+
+type bundleState struct {
+	clusters        int           // how many it targets
+	statusWrittenAt time.Time     // spaces out status writes during a rollout
+	staleBackoff    time.Duration // the next delay if the cache is stale again
+	missingSince    time.Time     // set if the Bundle is gone but its BundleDeployments are not
+	kept            verdict       // why those BundleDeployments are kept
+}
+
+type deploymentState struct {
+	settled        settled // the inputs for which it last needed no write
+	configMapsRead string  // the resourceVersion at which its copied ConfigMaps were checked
+}
+
+// table is a map for concurrent use.
+type table[K comparable, V any] struct {
+	mu   sync.Mutex
+	rows map[K]V
+}
+
+func (t *table[K, V]) get(key K) V {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.rows[key]
+}
+
+// update changes a row, which starts as the zero value, and returns what it was before.
+func (t *table[K, V]) update(key K, change func(*V)) V {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.rows == nil {
+		t.rows = map[K]V{}
+	}
+	before := t.rows[key]
+	row := before
+	change(&row)
+	t.rows[key] = row
+	return before
+}
+
+func (t *table[K, V]) set(key K, row V) { t.update(key, func(v *V) { *v = row }) }
+
+func (t *table[K, V]) delete(key K) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.rows, key)
+}
