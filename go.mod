@@ -35,6 +35,11 @@ require (
 )
 
 require (
+	github.com/klauspost/compress v1.19.0
+	github.com/therootcompany/xz v1.0.1
+)
+
+require (
 	github.com/Microsoft/go-winio v0.6.2 // indirect
 	github.com/emirpasic/gods v1.18.1 // indirect
 	github.com/go-git/gcfg v1.5.1-0.20230307220236-3a3c6141e376 // indirect

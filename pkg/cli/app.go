@@ -81,6 +81,7 @@ func newApp(out, errOut io.Writer) *cli.App {
 			tokenCommand(),
 			registrationCommand(),
 			bundleCommand(),
+			applyCommand(),
 			targetCommand(),
 			deployCommand(),
 			completionCommand(),

@@ -1,0 +1,122 @@
+package bundlereader
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/names"
+)
+
+// compressFrom is the size of a Bundle, as JSON, from which all its resources are compressed.
+const compressFrom = 1_000_000
+
+// builder builds the Bundle of one folder.
+type builder struct {
+	*reader
+	folder
+	files      *fileSet
+	copiedDirs int
+
+	bundle   *fleet.Bundle
+	warnings []string
+	err      error
+}
+
+// build returns nil for a folder without resources.
+func (b *builder) build(ctx context.Context) (*fleet.Bundle, error) {
+	config, err := b.readConfig()
+	if err != nil {
+		return nil, err
+	}
+	bundle := b.newBundle(config)
+	if err := b.addResources(ctx, bundle); err != nil {
+		return nil, fmt.Errorf("%s: %w", b.source(), err)
+	}
+	if len(bundle.Spec.Resources) == 0 {
+		b.warnf("skipped, because the folder has no resources")
+		return nil, nil
+	}
+	opts := b.opts
+	if config.OverrideTargets != nil {
+		opts.setTargets(config.OverrideTargets)
+	}
+	opts.ApplyTo(bundle)
+	return bundle.DeepCopy(), nil // shares nothing with the options
+}
+
+func (b *builder) warnf(format string, args ...any) {
+	b.warnings = append(b.warnings, b.source()+": "+fmt.Sprintf(format, args...))
+}
+
+// typedDir is the bundle's folder as the user refers to it.
+func (b *builder) typedDir() string { return relative(path.Clean(b.opts.WorkDir), b.dir) }
+
+func (b *builder) newBundle(config *fleetYAML) *fleet.Bundle {
+	name := path.Join(b.opts.Name, b.typedDir())
+	if b.explicit {
+		name = path.Join(name, strings.TrimSuffix(b.optionsFile, path.Ext(b.optionsFile)))
+	}
+	bundle := &fleet.Bundle{Spec: config.BundleSpec}
+	bundle.Name = cmp.Or(config.Name, names.HelmReleaseName(name))
+	bundle.Labels = b.withoutReserved("label", config.Labels)
+	bundle.Annotations = b.withoutReserved("annotation", config.Annotations)
+	for i, target := range config.TargetCustomizations {
+		target.Name = cmp.Or(target.Name, fmt.Sprintf("target%03d", i))
+		if enforced := b.opts.ServiceAccount; enforced != "" && cmp.Or(target.ServiceAccount, enforced) != enforced {
+			b.warnf("targetCustomizations[%d].serviceAccount is ignored, because ServiceAccount %q is set for all bundles", i, enforced)
+		}
+		bundle.Spec.Targets = append(bundle.Spec.Targets, target)
+	}
+	return bundle
+}
+
+// withoutReserved drops the keys by which controllers recognize their own objects.
+func (b *builder) withoutReserved(kind string, metadata map[string]string) map[string]string {
+	for _, key := range slices.Sorted(maps.Keys(metadata)) {
+		if strings.HasPrefix(key, fleet.FleetLabelPrefix) || strings.HasPrefix(key, objectSetPrefix) {
+			b.warnf("%s %q is ignored, because its prefix is reserved", kind, key)
+			delete(metadata, key)
+		}
+	}
+	if len(metadata) == 0 {
+		return nil
+	}
+	return metadata
+}
+
+func (b *builder) addResources(ctx context.Context, bundle *fleet.Bundle) error {
+	spec := &bundle.Spec
+	b.files = newFileSet()
+	if err := b.copyDir(ctx, b.checkout, b.dir, "."); err != nil {
+		return err
+	}
+	maps.DeleteFunc(b.files.data, func(name string, _ []byte) bool {
+		return isFleetYAML(name) || b.optionsFiles[path.Join(b.dir, name)]
+	})
+	if err := b.inlineValuesFiles(spec); err != nil {
+		return err
+	}
+	if err := b.addCharts(ctx, spec); err != nil {
+		return err
+	}
+	if err := b.addKustomizeBases(ctx, spec); err != nil {
+		return err
+	}
+	compress := b.opts.Compress || b.files.size >= compressFrom
+	spec.Resources = b.files.resources(compress)
+	encoded, err := json.Marshal(bundle)
+	if err != nil {
+		return err
+	}
+	if len(encoded) >= compressFrom && !compress {
+		spec.Resources = b.files.resources(true)
+	}
+	return b.total.take(len(encoded))
+}

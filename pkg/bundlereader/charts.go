@@ -1,0 +1,132 @@
+package bundlereader
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+
+	"helm.sh/helm/v3/pkg/registry"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/content"
+	"github.com/rancher/fleet/pkg/helmdeployer/fetch"
+	"github.com/rancher/fleet/pkg/helmdeployer/render"
+)
+
+const chartFile = "Chart.yaml"
+
+// chartDir is a chart among the files of a bundle.
+type chartDir struct {
+	// dest is its folder in the bundle.
+	dest string
+	// from and dir are where it was copied from, which file:// dependencies are relative to. They are unset for an archive.
+	from *checkout
+	dir  string
+}
+
+// addCharts adds each chart that the bundle or a customization uses, with its missing dependencies.
+func (b *builder) addCharts(ctx context.Context, spec *fleet.BundleSpec) error {
+	sources := chartSources(spec)
+	if len(sources) == 0 {
+		return errors.New("helm.repo is set without helm.chart: add the name of the chart")
+	}
+	for _, source := range sources {
+		added, err := b.addChart(ctx, source)
+		if err != nil {
+			return fmt.Errorf("helm.chart: %w", err)
+		}
+		if spec.Helm != nil && spec.Helm.DisableDependencyUpdate {
+			continue
+		}
+		if err := b.addDependencies(ctx, added, 0); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// chartSources returns the distinct charts of a bundle. The zero Source stands for the bundle's own folder.
+func chartSources(spec *fleet.BundleSpec) []fetch.Source {
+	base := cmp.Or(spec.Helm, &fleet.HelmOptions{})
+	var sources []fetch.Source
+	for _, options := range allOptions(spec) {
+		helm := cmp.Or(options.Helm, base)
+		source := fetch.Source{Chart: cmp.Or(helm.Chart, base.Chart), Repo: cmp.Or(helm.Repo, base.Repo), Version: cmp.Or(helm.Version, base.Version)}
+		// The bundle may name only the repository and leave the chart to its customizations.
+		incomplete := source.Chart == "" && source.Repo != "" && !registry.IsOCI(source.Repo)
+		if !incomplete && !slices.Contains(sources, source) {
+			sources = append(sources, source)
+		}
+	}
+	return sources
+}
+
+func (b *builder) addChart(ctx context.Context, source fetch.Source) (chartDir, error) {
+	if source.Repo == "" && (source.Chart == "" || b.files.has(path.Join(source.Chart, chartFile))) {
+		return chartDir{dest: path.Clean(source.Chart), from: &b.checkout, dir: path.Join(b.dir, source.Chart)}, nil
+	}
+	dest := path.Clean(render.FetchedFolder(&fleet.HelmOptions{Chart: source.Chart, Repo: source.Repo, Version: source.Version}))
+	if registry.IsOCI(source.Chart) {
+		source.Repo = ""
+	}
+	if source.Repo != "" || registry.IsOCI(source.Chart) {
+		archive, err := b.downloads.chart(ctx, source, b.auth())
+		if err != nil {
+			return chartDir{}, err
+		}
+		return b.addArchive(archive, "", dest)
+	}
+	remote, err := parseChartURL(source.Chart)
+	switch {
+	case err != nil:
+		return chartDir{}, err
+	case remote == nil:
+		return b.addFromCheckout(ctx, b.checkout, join(b.dir, source.Chart), dest)
+	case remote.git:
+		files, err := b.downloads.clone(ctx, remote, b.auth())
+		if err != nil {
+			return chartDir{}, err
+		}
+		return b.addFromCheckout(ctx, checkout{files}, path.Clean(remote.subdir), dest)
+	}
+	archive, err := b.downloads.archive(ctx, remote, b.auth())
+	if err != nil {
+		return chartDir{}, err
+	}
+	return b.addArchive(archive, remote.subdir, dest)
+}
+
+// addFromCheckout adds a chart folder or a packaged chart.
+func (b *builder) addFromCheckout(ctx context.Context, from checkout, name, dest string) (chartDir, error) {
+	_, info, err := from.stat(name)
+	if err != nil {
+		return chartDir{}, err
+	}
+	if !info.IsDir() {
+		archive, err := from.readFile(name, content.MaxFileBytes)
+		if err != nil {
+			return chartDir{}, err
+		}
+		return b.addArchive(archive, "", dest)
+	}
+	if _, err := from.resolve(path.Join(name, chartFile)); err != nil {
+		return chartDir{}, err
+	}
+	return chartDir{dest: dest, from: &from, dir: name}, b.copyDir(ctx, from, name, dest)
+}
+
+func (b *builder) addArchive(archive []byte, subdir, dest string) (chartDir, error) {
+	files, err := unpackChart(archive, subdir)
+	if err != nil {
+		return chartDir{}, err
+	}
+	for _, file := range files {
+		if err := b.files.add(path.Join(dest, file.Name), file.Data); err != nil {
+			return chartDir{}, err
+		}
+	}
+	return chartDir{dest: dest}, nil
+}

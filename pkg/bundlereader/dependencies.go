@@ -1,0 +1,119 @@
+package bundlereader
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"helm.sh/helm/v3/pkg/chart"
+	"sigs.k8s.io/yaml"
+
+	"github.com/rancher/fleet/pkg/content"
+	"github.com/rancher/fleet/pkg/helmdeployer/fetch"
+	"github.com/rancher/fleet/pkg/helmdeployer/render"
+)
+
+const maxDependencyDepth = 8
+
+// addDependencies fills a chart's charts folder like `helm dependency update`, but keeps the subcharts that are there.
+func (b *builder) addDependencies(ctx context.Context, parent chartDir, depth int) error {
+	file := path.Join(parent.dir, chartFile)
+	if depth > maxDependencyDepth {
+		return fmt.Errorf("%s: dependencies are nested more than %d levels deep: check for a cycle", file, maxDependencyDepth)
+	}
+	missing, err := b.missingDependencies(parent.dest)
+	if err != nil {
+		return fmt.Errorf("%s: %w", file, err)
+	}
+	for _, dependency := range missing {
+		if err := b.addDependency(ctx, parent, dependency, depth); err != nil {
+			return fmt.Errorf("%s: dependency %q: %w", file, dependency.Name, err)
+		}
+	}
+	// Unpacked subcharts can have dependencies of their own.
+	for _, file := range b.files.below(parent.dest) {
+		if isSubchart, _ := path.Match("charts/*/"+chartFile, file.Name); isSubchart && parent.from != nil {
+			dir := path.Dir(file.Name)
+			if err := b.addDependencies(ctx, chartDir{path.Join(parent.dest, dir), parent.from, path.Join(parent.dir, dir)}, depth+1); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// missingDependencies returns the dependencies that are not in the chart's charts folder.
+func (b *builder) missingDependencies(dir string) ([]*chart.Dependency, error) {
+	if !b.files.has(path.Join(dir, chartFile)) {
+		return nil, nil
+	}
+	metadata, err := readChartMetadata(b.files.data[path.Join(dir, chartFile)], b.files.data[path.Join(dir, "requirements.yaml")])
+	if err != nil || len(metadata.Dependencies) == 0 {
+		return nil, err
+	}
+	present := map[string]bool{}
+	for _, file := range b.files.below(path.Join(dir, "charts")) {
+		var subchart *chart.Metadata
+		if packaged, _ := path.Match("*.tgz", file.Name); packaged {
+			subchart, err = packagedMetadata(file.Data)
+		} else if unpacked, _ := path.Match("*/"+chartFile, file.Name); unpacked {
+			subchart, err = readChartMetadata(file.Data)
+		} else {
+			continue
+		}
+		if err != nil {
+			return nil, fmt.Errorf("charts/%s: %w", file.Name, err)
+		}
+		present[subchart.Name] = true
+	}
+	return slices.DeleteFunc(metadata.Dependencies, func(d *chart.Dependency) bool { return d == nil || present[d.Name] }), nil
+}
+
+func (b *builder) addDependency(ctx context.Context, parent chartDir, dependency *chart.Dependency, depth int) error {
+	dest := path.Join(parent.dest, "charts", path.Base(path.Join("/", dependency.Name)))
+	if dir, local := strings.CutPrefix(dependency.Repository, "file://"); local && parent.from != nil {
+		added, err := b.addFromCheckout(ctx, *parent.from, join(parent.dir, dir), dest)
+		if err != nil {
+			return err
+		}
+		return b.addDependencies(ctx, added, depth+1)
+	}
+	if !render.IsRemote(dependency.Repository) {
+		return errors.New("it is not in the charts folder: add it there, or set its repository to an http, https or oci URL")
+	}
+	archive, err := b.downloads.chart(ctx, fetch.Source{Repo: dependency.Repository, Chart: dependency.Name, Version: dependency.Version}, b.auth())
+	if err != nil {
+		return err
+	}
+	metadata, err := packagedMetadata(archive)
+	if err != nil {
+		return err
+	}
+	return b.files.add(dest+"-"+metadata.Version+".tgz", archive)
+}
+
+// readChartMetadata reads Chart.yaml and, for charts of API version v1, requirements.yaml.
+func readChartMetadata(documents ...[]byte) (*chart.Metadata, error) {
+	metadata := &chart.Metadata{}
+	for _, document := range documents {
+		if len(document) > maxConfigBytes {
+			return nil, &content.TooLargeError{What: "the chart metadata", Size: len(document), Limit: maxConfigBytes}
+		}
+		if err := yaml.Unmarshal(document, metadata); err != nil {
+			return nil, err
+		}
+	}
+	return metadata, nil
+}
+
+// packagedMetadata does not use Helm's loader, which would unpack nested archives without a common size limit.
+func packagedMetadata(archive []byte) (*chart.Metadata, error) {
+	files, err := unpackChart(archive, "")
+	if err != nil {
+		return nil, err
+	}
+	return readChartMetadata(files[slices.IndexFunc(files, func(f content.File) bool { return f.Name == chartFile })].Data)
+}

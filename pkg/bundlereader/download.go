@@ -1,0 +1,110 @@
+package bundlereader
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"regexp"
+	"sync"
+	"time"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/helmdeployer/fetch"
+)
+
+// maxDownloadTime limits the downloads of a Read whose context has no deadline.
+const maxDownloadTime = 30 * time.Minute
+
+// downloader fetches the remote charts of one Read, each only once per set of credentials.
+type downloader struct {
+	allowed  *regexp.Regexp
+	cloneGit func(context.Context, GitSource) (fs.FS, error)
+	deadline time.Time
+	total    *budget
+
+	mu       sync.Mutex
+	archives map[string]func() ([]byte, error)
+}
+
+func newDownloader(ctx context.Context, opts Options, total *budget) (*downloader, error) {
+	limit := maxDownloadTime
+	if deadline, ok := ctx.Deadline(); ok {
+		// A chart server that hangs must leave time for the other bundles.
+		limit = time.Until(deadline) * 3 / 4
+	}
+	d := &downloader{cloneGit: opts.CloneGit, deadline: time.Now().Add(limit), total: total, archives: map[string]func() ([]byte, error){}}
+	if opts.HelmRepoURLRegex != "" {
+		var err error
+		if d.allowed, err = regexp.Compile(opts.HelmRepoURLRegex); err != nil {
+			return nil, fmt.Errorf("helmRepoURLRegex: %w", err)
+		}
+		d.allowed.Longest()
+	}
+	return d, nil
+}
+
+// request calls get with the credentials that address may receive.
+func (d *downloader) request(ctx context.Context, address string, auth Auth, get func(context.Context, Auth) error) error {
+	ctx, cancel := context.WithDeadline(ctx, d.deadline)
+	defer cancel()
+	if !auth.hasCredentials() || matchesURL(d.allowed, address) {
+		return get(ctx, auth)
+	}
+	auth.Username, auth.Password, auth.SSHPrivateKey = "", "", nil
+	if err := get(ctx, auth); err != nil {
+		return fmt.Errorf("%w (no credentials were sent: set helmRepoURLRegex to match this URL, including its full host name)", err)
+	}
+	return nil
+}
+
+func (d *downloader) chart(ctx context.Context, source fetch.Source, auth Auth) ([]byte, error) {
+	key := fmt.Sprintf("%#v %#v", source, auth)
+	d.mu.Lock()
+	download, found := d.archives[key]
+	if !found {
+		download = sync.OnceValues(func() ([]byte, error) { return d.download(ctx, source, auth) })
+		d.archives[key] = download
+	}
+	d.mu.Unlock()
+	return download()
+}
+
+func (d *downloader) download(ctx context.Context, source fetch.Source, auth Auth) (archive []byte, err error) {
+	err = d.request(ctx, cmp.Or(source.Repo, source.Chart), auth, func(ctx context.Context, auth Auth) (err error) {
+		archive, err = fetch.Archive(ctx, source, auth.access())
+		return err
+	})
+	if err := cmp.Or(err, d.total.take(len(archive))); err != nil {
+		return nil, err
+	}
+	return archive, nil
+}
+
+func (d *downloader) archive(ctx context.Context, remote *chartURL, auth Auth) ([]byte, error) {
+	archive, err := d.chart(ctx, fetch.Source{Chart: remote.url}, auth)
+	if err != nil {
+		return nil, err
+	}
+	return archive, remote.verify(archive)
+}
+
+func (d *downloader) clone(ctx context.Context, remote *chartURL, auth Auth) (files fs.FS, err error) {
+	if d.cloneGit == nil {
+		return nil, errors.New("charts in Git repositories are not enabled")
+	}
+	err = d.request(ctx, remote.url, auth, func(ctx context.Context, auth Auth) (err error) {
+		if remote.sshKey != nil {
+			auth.SSHPrivateKey = remote.sshKey
+		}
+		files, err = d.cloneGit(ctx, GitSource{URL: remote.url, Ref: remote.ref, Auth: auth})
+		return err
+	})
+	return files, err
+}
+
+// ChartVersion returns the newest version in a Helm repository or OCI registry that satisfies helm.version.
+func ChartVersion(ctx context.Context, helm fleet.HelmOptions, auth Auth) (string, error) {
+	return fetch.Version(ctx, fetch.Source{Repo: helm.Repo, Chart: helm.Chart, Version: helm.Version}, auth.access())
+}

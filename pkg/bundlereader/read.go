@@ -1,0 +1,120 @@
+// Package bundlereader turns the folders of a repository into Bundles, for both `fleet apply` and the GitRepo controller.
+// Repositories are untrusted: the reader stays inside the checkout, limits what it loads, and never writes to disk.
+package bundlereader
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io/fs"
+	"strings"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+)
+
+// DefaultConcurrency is how many bundles are processed in parallel by default.
+const DefaultConcurrency = 4
+
+// Limits of one Read. The limits of a single bundle are in pkg/content.
+const (
+	maxBundles    = 2000
+	maxTotalBytes = 256 << 20
+)
+
+// Result is what Read found.
+type Result struct {
+	// Bundles has the Bundles of all readable folders, with their Helm values inline.
+	Bundles []*fleet.Bundle
+	// Errors has one entry per broken folder. If there is any, Bundles is incomplete and nothing may be pruned.
+	Errors []error
+	// Warnings describes input that was ignored.
+	Warnings []string
+}
+
+// reader is the state that the bundles of one Read share.
+type reader struct {
+	checkout  checkout
+	opts      Options
+	downloads *downloader
+	// optionsFiles are never resources, not even of another bundle in the same folder.
+	optionsFiles map[string]bool
+	total        budget
+}
+
+// Read builds the Bundles of a checkout. If the checkout has symbolic links, it must implement fs.ReadLinkFS. A broken folder
+// is reported in Result.Errors and does not affect the others; an error means that there is no result at all.
+func Read(ctx context.Context, files fs.FS, opts Options) (*Result, error) {
+	r := &reader{checkout: checkout{files}, opts: opts, optionsFiles: map[string]bool{}}
+	var err error
+	if r.downloads, err = newDownloader(ctx, opts, &r.total); err != nil {
+		return nil, err
+	}
+	result := &Result{}
+	folders := r.scan(ctx, result)
+	if len(folders) > maxBundles {
+		return nil, fmt.Errorf("found %d bundles, the limit is %d: split the paths between several GitRepos", len(folders), maxBundles)
+	}
+	builders := r.buildAll(ctx, folders)
+	if err := ctx.Err(); err != nil {
+		return nil, fmt.Errorf("reading bundles: %w", err)
+	}
+	result.collect(builders)
+	if len(result.Bundles)+len(result.Errors) == 0 {
+		return nil, fmt.Errorf("no resource found at the following paths to deploy: %v", opts.searchPaths())
+	}
+	return result, nil
+}
+
+func (r *reader) buildAll(ctx context.Context, folders []folder) []*builder {
+	builders := make([]*builder, len(folders))
+	var group errgroup.Group
+	group.SetLimit(cmp.Or(r.opts.Concurrency, DefaultConcurrency))
+	for i, folder := range folders {
+		b := &builder{reader: r, folder: folder}
+		builders[i] = b
+		group.Go(func() error {
+			b.bundle, b.err = b.build(ctx)
+			b.files = nil
+			return nil
+		})
+	}
+	_ = group.Wait() // each builder keeps its own error
+	return builders
+}
+
+// collect rejects all folders that share a bundle name: picking one could replace what the other has deployed.
+func (r *Result) collect(builders []*builder) {
+	claims := map[string][]string{}
+	for _, b := range builders {
+		if b.bundle != nil {
+			claims[b.bundle.Name] = append(claims[b.bundle.Name], b.source())
+		}
+	}
+	for _, b := range builders {
+		r.Warnings = append(r.Warnings, b.warnings...)
+		switch {
+		case b.err != nil:
+			r.Errors = append(r.Errors, b.err)
+		case b.bundle == nil:
+		case len(claims[b.bundle.Name]) == 1:
+			r.Bundles = append(r.Bundles, b.bundle)
+		case claims[b.bundle.Name][0] == b.source():
+			r.Errors = append(r.Errors, fmt.Errorf("%s produce the same bundle name %q: set a unique name in each fleet.yaml",
+				strings.Join(claims[b.bundle.Name], " and "), b.bundle.Name))
+		}
+	}
+}
+
+// budget counts the bytes that one Read keeps in memory.
+type budget struct{ used atomic.Int64 }
+
+func (b *budget) take(size int) error {
+	if b.used.Add(int64(size)) > maxTotalBytes {
+		b.used.Add(-int64(size))
+		return fmt.Errorf("all bundles and charts together exceed %d MiB: split the paths between several GitRepos", maxTotalBytes>>20)
+	}
+	return nil
+}

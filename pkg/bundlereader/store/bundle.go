@@ -1,0 +1,122 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+
+	"github.com/rancher/wrangler/v3/pkg/apply"
+	"k8s.io/apimachinery/pkg/api/equality"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/content"
+)
+
+// write brings one Bundle and its values Secret up to date. have is nil if the Bundle does not exist.
+func (w *writer) write(ctx context.Context, have, want *fleet.Bundle) (outcome, error) {
+	if err := CheckOwner(have, want); err != nil {
+		return 0, err
+	}
+	values, err := extractValues(want)
+	if err != nil {
+		return 0, err
+	}
+	secret, err := w.readValues(have, want)
+	if err != nil {
+		return 0, err
+	}
+	keepServerFields(have, want)
+	w.setOverwrites(have, want)
+	if err := w.storeInRegistry(ctx, have, want); err != nil {
+		return 0, err
+	}
+	// The Bundle goes first: if the API server rejects it, the previous version keeps its values. The hub waits until the
+	// Secret matches spec.valuesHash.
+	stored, result, err := w.put(have, want)
+	if err != nil {
+		return 0, err
+	}
+	return result, w.writeValues(stored, secret, values)
+}
+
+// keepServerFields adds the CRD's default, and the annotations that the hub or an administrator has set for Fleet.
+func keepServerFields(have, want *fleet.Bundle) {
+	want.Spec.TargetCustomizationMode = cmp.Or(want.Spec.TargetCustomizationMode, fleet.TargetCustomizationModeFirstMatch)
+	if have == nil {
+		return
+	}
+	for key, value := range have.Annotations {
+		if strings.HasPrefix(key, fleet.FleetLabelPrefix) && !metav1.HasAnnotation(want.ObjectMeta, key) {
+			metav1.SetMetaDataAnnotation(&want.ObjectMeta, key, value)
+		}
+	}
+}
+
+func (w *writer) put(have, want *fleet.Bundle) (*fleet.Bundle, outcome, error) {
+	if have != nil && isCurrent(have, want) {
+		return have, unchanged, nil
+	}
+	if err := checkSize(want); err != nil {
+		return nil, 0, err
+	}
+	if have == nil {
+		stored, err := w.Bundles.Create(want)
+		return stored, created, err
+	}
+	next := have.DeepCopy()
+	next.Labels, next.Annotations, next.Spec = want.Labels, want.Annotations, want.Spec
+	stored, err := w.Bundles.Update(next)
+	return stored, updated, err
+}
+
+// isCurrent ignores the commit label: changing it would rewrite every BundleDeployment after each commit.
+func isCurrent(have, want *fleet.Bundle) bool {
+	withoutCommit := func(bundle *fleet.Bundle) map[string]string {
+		labels := maps.Clone(bundle.Labels)
+		delete(labels, fleet.CommitLabel)
+		return labels
+	}
+	return maps.Equal(withoutCommit(have), withoutCommit(want)) && maps.Equal(have.Annotations, want.Annotations) &&
+		equality.Semantic.DeepEqual(have.Spec, want.Spec)
+}
+
+func checkSize(bundle *fleet.Bundle) error {
+	encoded, err := json.Marshal(bundle)
+	if err == nil && len(encoded) > content.MaxObject {
+		return &content.TooLargeError{What: "the compressed Bundle", Size: len(encoded), Limit: content.MaxObject,
+			Remedy: "split it, exclude files with .fleetignore, or use OCI storage"}
+	}
+	return err
+}
+
+// CheckOwner returns an error unless want may replace have, which is nil if there is no such Bundle.
+func CheckOwner(have, want *fleet.Bundle) error {
+	switch {
+	case have == nil:
+		return nil
+	case owner(have) != owner(want):
+		return fmt.Errorf("a Bundle with this name already exists and is managed by %s: choose another name, or delete that Bundle", owner(have))
+	case have.DeletionTimestamp != nil:
+		return errors.New("the previous Bundle with this name is still being deleted")
+	}
+	return nil
+}
+
+func owner(bundle *fleet.Bundle) string {
+	switch {
+	case bundle.Spec.HelmOpOptions != nil && bundle.Labels[fleet.HelmOpLabel] != "":
+		return "HelmOp " + bundle.Labels[fleet.HelmOpLabel]
+	case bundle.Labels[fleet.RepoLabel] != "":
+		return "GitRepo " + bundle.Labels[fleet.RepoLabel]
+	case len(bundle.OwnerReferences) > 0:
+		return bundle.OwnerReferences[0].Kind + " " + bundle.OwnerReferences[0].Name
+	case bundle.Labels[apply.LabelHash] != "":
+		return "another controller"
+	}
+	return "a user"
+}
