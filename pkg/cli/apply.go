@@ -15,7 +15,7 @@ import (
 	"github.com/rancher/fleet/pkg/bundlereader"
 	"github.com/rancher/fleet/pkg/bundlereader/store"
 	fleetfactory "github.com/rancher/fleet/pkg/generated/controllers/fleet.cattle.io"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/version"
 )
 
@@ -108,7 +108,7 @@ func storeBundles(c *cli.Context, opts bundlereader.Options, result *bundlereade
 }
 
 func newBundleStore(c *cli.Context) (store.Store, error) {
-	cfg, err := kube.UserConfig(c.String(flagKubeconfig), c.String(flagContext), "fleet/"+version.Version)
+	cfg, err := clientconfig.ForUser(c.String(flagKubeconfig), c.String(flagContext), "fleet/"+version.Version)
 	if err != nil {
 		return store.Store{}, err
 	}
