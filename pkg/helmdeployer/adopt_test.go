@@ -58,7 +58,7 @@ func TestThePriorityClassOfTheAgentIsMadeAgain(t *testing.T) {
 		return "apiVersion: scheduling.k8s.io/v1\nkind: PriorityClass\nmetadata: {name: c}\nvalue: " + value + "\n"
 	}
 	w.breaks(func(rw http.ResponseWriter, r *http.Request) bool {
-		if r.Method == http.MethodPatch && onPath(r, "/priorityclasses/c") {
+		if r.Method == http.MethodPatch && onPath(r, "/priorityclasses/c") && w.has("PriorityClass", "", "c") {
 			kubetest.Fail(rw, http.StatusUnprocessableEntity, metav1.StatusReasonInvalid, "value: Forbidden: may not be changed in an update.")
 			return true
 		}

@@ -7,6 +7,8 @@ import (
 
 	"helm.sh/helm/v3/pkg/release"
 	"helm.sh/helm/v3/pkg/storage/driver"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/cli-runtime/pkg/resource"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/helmdeployer/cluster"
@@ -21,6 +23,19 @@ const correcting = "correcting release"
 // That is a rollback to the current revision which leaves no new revision behind, however often it happens. With force,
 // objects that cannot be changed are removed and made again. It is ErrForeign where the record is not what the owner's is.
 func (d *Deployer) Correct(ctx context.Context, releaseID string, owner Owner, how fleet.CorrectDrift) (Release, error) {
+	return d.CorrectDrifted(ctx, releaseID, owner, how, nil)
+}
+
+// Drift selects the objects and fields that a correction writes.
+type Drift interface {
+	// Drifted reports whether an object of the release needs correcting.
+	Drifted(declared *unstructured.Unstructured) bool
+	// Desired returns a copy of the object in which the fields that must not change have their live values.
+	Desired(declared, live *unstructured.Unstructured) *unstructured.Unstructured
+}
+
+// CorrectDrifted is Correct, limited to what drift selects. A nil drift selects everything.
+func (d *Deployer) CorrectDrifted(ctx context.Context, releaseID string, owner Owner, how fleet.CorrectDrift, drift Drift) (Release, error) {
 	id, err := history.ParseID(releaseID)
 	if err != nil {
 		return Release{}, err
@@ -28,13 +43,14 @@ func (d *Deployer) Correct(ctx context.Context, releaseID string, owner Owner, h
 	if id.Namespace != owner.Namespace || id.Name != owner.Name {
 		return Release{}, fmt.Errorf("release %s: the bundle's is %s/%s: %w", id, owner.Namespace, owner.Name, ErrForeign)
 	}
-	return d.correct(ctx, owner, how, correction{pick: func(records *history.Records) (*release.Release, error) { return currentRevision(records, id) }})
+	return d.correct(ctx, owner, how, correction{drift: drift, pick: func(records *history.Records) (*release.Release, error) { return currentRevision(records, id) }})
 }
 
 // correction is which revision is applied again, and the manifest of another release that has changed its objects since.
 type correction struct {
-	pick func(*history.Records) (*release.Release, error)
-	over string
+	pick  func(*history.Records) (*release.Release, error)
+	over  string
+	drift Drift
 }
 
 // correct applies a revision again. Whose release it is decides on whose behalf it is read and written.
@@ -64,7 +80,7 @@ func (d *Deployer) correct(ctx context.Context, owner Owner, how fleet.CorrectDr
 	if client.Strays, err = strays(client, what.over); err != nil {
 		return Release{}, err
 	}
-	if err := reapply(client, current, how.Force); err != nil {
+	if err := reapply(client, current, what.drift, how.Force); err != nil {
 		err = fmt.Errorf("%s %s/%s:%d: %w", correcting, owner.Namespace, owner.Name, current.Version, err)
 		if how.KeepFailHistory && ctx.Err() == nil {
 			err = errors.Join(err, recordFailure(identity, client, records, current, err))
@@ -96,7 +112,7 @@ func currentRevision(records *history.Records, id history.ID) (*release.Release,
 	return found, nil
 }
 
-func reapply(client *cluster.Client, current *release.Release, force bool) error {
+func reapply(client *cluster.Client, current *release.Release, drift Drift, force bool) error {
 	objects, err := render.Decode([]byte(current.Manifest))
 	if err != nil {
 		return err
@@ -109,7 +125,14 @@ func reapply(client *cluster.Client, current *release.Release, force bool) error
 	if err := client.Own(infos); err != nil {
 		return err
 	}
-	_, err = client.UpdateThreeWayMerge(infos, infos, force)
+	client.AllowUnknownFields = true
+	if drift != nil {
+		return client.Restore(infos.Filter(func(info *resource.Info) bool {
+			object, ok := info.Object.(*unstructured.Unstructured)
+			return ok && drift.Drifted(object)
+		}), drift.Desired, force)
+	}
+	_, err = client.Update(infos, infos, force)
 	return err
 }
 

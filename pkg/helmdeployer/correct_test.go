@@ -134,7 +134,7 @@ func TestForceMakesAgainWhatCannotBeChanged(t *testing.T) {
 		_ = unstructured.SetNestedField(o.Object, "of the old one", "spec", "added")
 	})
 	w.breaks(func(rw http.ResponseWriter, r *http.Request) bool {
-		if r.Method == http.MethodPatch && onPath(r, "/widgets/w") {
+		if r.Method == http.MethodPatch && onPath(r, "/widgets/w") && w.has("Widget", appNamespace, "w") {
 			kubetest.Fail(rw, http.StatusUnprocessableEntity, metav1.StatusReasonInvalid, "spec.size: field is immutable")
 			return true
 		}

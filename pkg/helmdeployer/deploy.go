@@ -9,6 +9,7 @@ import (
 	"helm.sh/helm/v3/pkg/kube"
 	"helm.sh/helm/v3/pkg/release"
 	"helm.sh/helm/v3/pkg/storage"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/rancher/fleet/pkg/helmdeployer/cluster"
 	"github.com/rancher/fleet/pkg/helmdeployer/fetch"
@@ -38,37 +39,41 @@ type operation struct {
 	// what the others had is to be applied again.
 	fresh              kube.ResourceList
 	adopted, takesBack bool
+	// undone is set once helm.atomic starts to revert the attempt.
+	undone bool
+	// ownNamespace is the release's Namespace if the bundle declares it.
+	ownNamespace *unstructured.Unstructured
 }
 
 // Deploy installs or upgrades the release of a bundle. A release that was interrupted, by whatever, is upgraded; nothing is
 // uninstalled for that. An error together with a release says that the bundle was applied and its namespace could not be
 // given its labels.
 //
-// Nothing is changed before the bundle is rendered and all of its kinds are known: what fails until then leaves the cluster
-// as it was. It is rendered once.
+// As with Helm, the chart's crds directory is installed first. Nothing else is changed before the bundle is rendered and all
+// of its kinds are known.
 func (d *Deployer) Deploy(ctx context.Context, job Job) (Release, error) {
 	if err := job.check(); err != nil {
 		return Release{}, err
 	}
-	owner := OwnerOf(job.Name, job.Options, job.Agent)
-	op := &operation{d: d, ctx: ctx, job: job, owner: owner, namespace: owner.Namespace, name: owner.Name}
+	op := d.newOperation(ctx, job)
 	end, err := d.turns.take(ctx, op.namespace, op.name)
 	if err != nil {
 		return Release{}, err
 	}
 	defer end()
 	if err := op.prepare(); err != nil {
-		return Release{}, err
+		return Release{}, op.classify(err)
 	}
 	deployed, err := op.run()
 	if err != nil {
 		end()
-		return Release{}, op.takeBack(err)
+		return Release{}, op.classify(op.takeBack(err))
 	}
 	result, err := d.read(deployed)
 	if err != nil {
 		return result, err
 	}
+	result.Warnings = append(op.rendered.Warnings, podSecurityWarnings(job.Options.NamespaceLabels)...)
 	marked := op.markNamespace()
 	end()
 	var errs []error
@@ -82,8 +87,13 @@ func (d *Deployer) Deploy(ctx context.Context, job Job) (Release, error) {
 	return result, marked
 }
 
-// prepare gathers what the operation needs.
-func (op *operation) prepare() (err error) {
+func (d *Deployer) newOperation(ctx context.Context, job Job) *operation {
+	owner := OwnerOf(job.Name, job.Options, job.Agent)
+	return &operation{d: d, ctx: ctx, job: job, owner: owner, namespace: owner.Namespace, name: owner.Name}
+}
+
+// loadBundle reads the values and the chart, and creates the client.
+func (op *operation) loadBundle() (err error) {
 	op.identity, err = op.actor()
 	if err != nil {
 		return err
@@ -94,6 +104,15 @@ func (op *operation) prepare() (err error) {
 	if err := op.openBundle(); err != nil {
 		return err
 	}
+	op.client = op.identity.NewClient(op.ctx, cluster.Release{Namespace: op.namespace, Name: op.name, Force: op.owner.Target}, debug)
+	return nil
+}
+
+// prepare does everything that comes before rendering.
+func (op *operation) prepare() error {
+	if err := op.loadBundle(); err != nil {
+		return err
+	}
 	if err := op.openRecords(); err != nil {
 		return err
 	}
@@ -101,7 +120,15 @@ func (op *operation) prepare() (err error) {
 		return err
 	}
 	op.strayOthers()
-	return nil
+	if err := op.client.InstallDefinitions(render.ChartCRDs(op.bundle.Chart)); err != nil {
+		return err
+	}
+	return op.readCapabilities()
+}
+
+func (op *operation) readCapabilities() (err error) {
+	op.config.Capabilities, err = op.client.Capabilities(render.Mentions(op.bundle.Chart, "APIVersions"))
+	return err
 }
 
 func (op *operation) actor() (*cluster.Identity, error) {
@@ -138,23 +165,18 @@ func (op *operation) openBundle() error {
 
 // openRecords reads the history, and makes Helm ready for the cluster.
 func (op *operation) openRecords() (err error) {
-	force := op.job.Options.TargetNamespace
-	op.client = op.identity.NewClient(op.ctx, cluster.Release{Namespace: op.namespace, Name: op.name, Force: force}, debug)
 	op.client.Recreate = op.job.helm().Force || (op.job.Options.CorrectDrift != nil && op.job.Options.CorrectDrift.Force)
-	op.client.RecreateClasses = op.job.Agent
-	op.client.Define(render.ChartCRDs(op.bundle.Chart))
+	op.client.RecreateClasses, op.client.ShareWithHelm = op.job.Agent, op.job.Agent
+	if !op.job.Agent {
+		op.client.Receivers = op.d.receivers(op.ctx, op.job.Name, handoverDelay)
+	}
 	op.records, err = history.Open(op.ctx, op.identity.Kube.CoreV1().Secrets(op.namespace), op.name, op.d.cfg.Now)
 	if err != nil {
 		return err
 	}
-	op.records.BeforeCreate = op.makeWay
+	op.records.BeforeCreate = op.makeNamespace
 	op.d.keep(op.ctx, op.records, op.owner)
-	capabilities, err := op.client.Capabilities(render.Mentions(op.bundle.Chart, "APIVersions"))
-	if err != nil {
-		return err
-	}
 	op.config = configure(op.identity, op.client, op.records)
-	op.config.Capabilities = capabilities
 	return op.look()
 }
 

@@ -193,7 +193,8 @@ func TestWhatAnotherReleaseHasIsNotTakenOver(t *testing.T) {
 	job := raw("second", configMap("a", "two"))
 	_, err = d.Deploy(t.Context(), job)
 	require.ErrorContains(t, err, "exists and cannot be imported into the current release")
-	assert.True(t, IsFinal(err))
+	assert.True(t, IsRejected(err))
+	assert.False(t, IsFinal(err), "the cause is on the cluster")
 	assert.Equal(t, map[string]any{"key": "one"}, w.data("a"))
 
 	job.Options.Helm = &fleet.HelmOptions{TakeOwnership: true}
@@ -228,7 +229,7 @@ func TestEverythingIsDoneOnTheAccountsBehalf(t *testing.T) {
 		"GET /api/v1/namespaces/elsewhere/secrets/values",
 		"GET /api/v1/namespaces/secret-place/configmaps/x",
 		"POST /api/v1/namespaces",
-		"POST /api/v1/namespaces/apps/configmaps",
+		"PATCH /api/v1/namespaces/apps/configmaps/a",
 		"POST /api/v1/namespaces/apps/secrets",
 		"PUT /api/v1/namespaces/apps",
 	} {
@@ -248,12 +249,12 @@ func TestTheDefaultAccountIsUsedWhereItExists(t *testing.T) {
 	d := w.deployer()
 	_, err := d.Deploy(t.Context(), raw("app", configMap("a", "one")))
 	require.NoError(t, err)
-	assert.Equal(t, "system:serviceaccount:cattle-fleet-system:fleet-default", w.userOf("POST /api/v1/namespaces/apps/configmaps"))
+	assert.Equal(t, "system:serviceaccount:cattle-fleet-system:fleet-default", w.userOf("PATCH /api/v1/namespaces/apps/configmaps/a"))
 	own := raw("fleet-agent-c1", configMap("agent", "one"))
 	own.Options.DefaultNamespace, own.Agent = "agents", true
 	_, err = d.Deploy(t.Context(), own)
 	require.NoError(t, err)
-	assert.Empty(t, w.userOf("POST /api/v1/namespaces/agents/configmaps"), "the agent deploys itself on nobody's behalf")
+	assert.Empty(t, w.userOf("PATCH /api/v1/namespaces/agents/configmaps/agent"), "the agent deploys itself on nobody's behalf")
 }
 
 func TestNoBundleStepsOverTheDefaultAccountByFleetsOwn(t *testing.T) {
@@ -276,7 +277,7 @@ func TestNoBundleStepsOverTheDefaultAccountByFleetsOwn(t *testing.T) {
 	}
 	assert.False(t, w.has("ConfigMap", appNamespace, "over"))
 	require.NoError(t, deploy("within", "tenant"))
-	assert.Equal(t, "system:serviceaccount:cattle-fleet-system:tenant", w.userOf("POST /api/v1/namespaces/apps/configmaps"))
+	assert.Equal(t, "system:serviceaccount:cattle-fleet-system:tenant", w.userOf("PATCH /api/v1/namespaces/apps/configmaps/within"))
 
 	require.NoError(t, d.Uninstall(t.Context(), "before"), "what was deployed before can go")
 }

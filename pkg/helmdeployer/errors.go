@@ -4,9 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 
 	"github.com/rancher/fleet/pkg/helmdeployer/cluster"
 	"github.com/rancher/fleet/pkg/helmdeployer/history"
+	"github.com/rancher/fleet/pkg/helmdeployer/render"
+	"github.com/rancher/fleet/pkg/userfile"
 )
 
 // ErrNoRelease says that a release is not recorded on the cluster.
@@ -36,26 +39,78 @@ func (e *EmptyError) Error() string {
 		"to remove them delete the bundle or exclude the cluster (doNotDeploy), otherwise check the values", e.Had)
 }
 
-// final are messages of Helm and of the API server that stay the same until the bundle changes.
-var final = regexp.MustCompile(`timed out waiting for the condition` +
+// rejections are the messages that upstream Fleet reports in the Installed condition.
+var rejections = regexp.MustCompile(`timed out waiting for the condition` +
 	`|error validating data` +
 	`|chart requires kubeVersion` +
 	`|annotation validation error` +
 	`|failed, and has been (rolled back|uninstalled) due to atomic being set` +
 	`|YAML parse error` +
 	`|MalformedYAMLError` +
-	`|unknown field` +
+	`|unknown field|field not declared in schema` +
 	`|Forbidden: updates to \S+ spec for fields other than` +
 	`|spec is immutable after creation` +
 	`|field is immutable`)
 
-// IsFinal says whether an error stays until the bundle changes: it goes into the status, and is not tried again.
-func IsFinal(err error) bool {
+// IsRejected reports whether an error belongs in the Installed condition. It is retried all the same, unless IsFinal.
+func IsRejected(err error) bool {
 	if err == nil || errors.Is(err, ErrTaken) || errors.Is(err, errHalfway) {
 		return false
 	}
 	var late *cluster.TimedOutError
+	return errors.As(err, &late) || isTooLarge(err) || rejections.MatchString(err.Error())
+}
+
+var parseErrors = regexp.MustCompile(`YAML parse error|MalformedYAMLError`)
+
+// IsFinal reports whether an error depends on the bundle's content alone, so that no retry can succeed.
+func IsFinal(err error) bool {
+	var attempt *attemptError
+	if err == nil || errors.As(err, &attempt) && attempt.external {
+		return false
+	}
+	return isTooLarge(err) || parseErrors.MatchString(err.Error())
+}
+
+// IsDisruptive reports whether a failed attempt ran hooks or was reverted by helm.atomic, which every retry would repeat.
+func IsDisruptive(err error) bool {
+	var attempt *attemptError
+	return errors.As(err, &attempt) && attempt.disruptive
+}
+
+func isTooLarge(err error) bool {
 	var large *history.TooLargeError
 	var many *history.TooManyError
-	return errors.As(err, &late) || errors.As(err, &large) || errors.As(err, &many) || final.MatchString(err.Error())
+	return errors.As(err, &large) || errors.As(err, &many) || errors.Is(err, userfile.ErrTooLarge)
+}
+
+// attemptError adds what Helm's error messages do not reveal about a failed deployment.
+type attemptError struct {
+	error
+	// external is set if anything but the bundle's content may have caused it.
+	external   bool
+	disruptive bool
+}
+
+func (e *attemptError) Unwrap() error { return e.error }
+
+func (op *operation) classify(err error) error {
+	return &attemptError{error: err, external: op.hasExternalInput(), disruptive: op.undone || op.client != nil && op.client.RanHooks()}
+}
+
+// hasExternalInput reports whether the cluster or a chart repository has had a part in the operation so far.
+func (op *operation) hasExternalInput() bool {
+	switch {
+	case len(op.job.helm().ValuesFrom) > 0 || render.NeedsFetch(op.job.Files, op.job.Options):
+		return true
+	case op.client == nil: // loading the bundle failed
+		return false
+	case op.config == nil || op.config.Capabilities == nil: // reading the history or installing CRDs failed
+		return true
+	case op.records.Newest() != op.last: // applying failed
+		return true
+	}
+	return op.undone || slices.ContainsFunc([]string{"lookup", "Capabilities", "getHostByName", "tpl "}, func(word string) bool {
+		return render.Mentions(op.bundle.Chart, word)
+	})
 }

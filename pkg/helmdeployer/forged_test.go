@@ -100,7 +100,7 @@ func TestACorrectionActsForTheAccountThatTheHubNames(t *testing.T) {
 	_, err = w.deployer().Correct(t.Context(), got.ID, ownerOfJob(job), fleet.CorrectDrift{Enabled: true})
 	require.NoError(t, err)
 	assert.True(t, w.has("ConfigMap", appNamespace, "a"))
-	assert.Equal(t, tenant, w.userOf("POST /api/v1/namespaces/apps/configmaps"))
+	assert.Equal(t, tenant, w.userOf("PATCH /api/v1/namespaces/apps/configmaps/a"))
 	assert.Equal(t, tenant, w.userOf("GET /api/v1/namespaces/apps/secrets"))
 
 	other := ownerOfJob(job)

@@ -46,6 +46,8 @@ type Release struct {
 	ID        string
 	Namespace string
 	Objects   []*unstructured.Unstructured
+	// Warnings name the input that was skipped. Only Deploy sets them.
+	Warnings []string
 }
 
 // defaultNamespace is where bundles go that name no namespace.

@@ -34,7 +34,8 @@ func TestBundlesAreRenderedWithoutACluster(t *testing.T) {
 
 	_, err = Render(t.Context(), RenderInput{Job: job, KubeVersion: "1.29.0"})
 	require.ErrorContains(t, err, "chart requires kubeVersion: >=1.30.0 which is incompatible with Kubernetes v1.29.0")
-	assert.True(t, IsFinal(err))
+	assert.True(t, IsRejected(err))
+	assert.False(t, IsFinal(err), "the cause is on the cluster")
 }
 
 func TestValuesAreMergedInOrder(t *testing.T) {

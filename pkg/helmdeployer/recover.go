@@ -32,6 +32,9 @@ func (op *operation) look() error {
 	op.d.trusted.keep(op.namespace, op.name, revisions)
 	releaseutil.SortByRevision(revisions)
 	op.last = revisions[len(revisions)-1]
+	if err := op.checkOtherAgent(); err != nil {
+		return err
+	}
 	if op.deployed, err = op.config.Releases.Deployed(op.name); err != nil && !errors.Is(err, driver.ErrNoDeployedReleases) {
 		return fmt.Errorf("release %s/%s: %w", op.namespace, op.name, err)
 	}
@@ -69,7 +72,7 @@ func (op *operation) findStrays(revisions []*release.Release) error {
 	base := op.base()
 	for _, revision := range revisions {
 		failedSince := revision.Info.Status == release.StatusFailed && (op.deployed == nil || revision.Version > op.deployed.Version)
-		if !failedSince || revision == base {
+		if !failedSince || revision == base && !op.isInstall() {
 			continue
 		}
 		objects, err := render.Decode([]byte(revision.Manifest))
@@ -93,7 +96,13 @@ func (op *operation) base() *release.Release {
 	return op.last
 }
 
-// isInstall says whether there is nothing to upgrade.
+// isInstall reports whether the release has never been deployed. Retrying a failed install as an upgrade would skip its
+// install hooks.
 func (op *operation) isInstall() bool {
+	return op.isNew() || op.deployed == nil && op.last.Info.Status == release.StatusFailed && !op.client.Settle
+}
+
+// isNew reports whether no earlier revision can have left objects.
+func (op *operation) isNew() bool {
 	return op.last == nil || op.last.Info.Status == release.StatusUninstalled
 }

@@ -190,14 +190,14 @@ func TestAnAgentThatLostItsTurnDoesNotWriteOverTheOther(t *testing.T) {
 }
 
 // A first install that fails leaves a failed revision, which the next attempt upgrades; what it left is removed.
-func TestAFailedInstallIsUpgraded(t *testing.T) {
+func TestAFailedInstallIsRetried(t *testing.T) {
 	w := newWorld(t)
 	d := w.deployer()
 	w.breaks(func(rw http.ResponseWriter, r *http.Request) bool {
 		if r.Method == http.MethodPost && onPath(r, "/secrets") && !strings.Contains(r.URL.Path, "sh.helm") {
 			return false
 		}
-		if r.Method == http.MethodPost && onPath(r, "/widgets") {
+		if isWrite(r) && onPath(r, "/widgets") {
 			kubetest.Fail(rw, http.StatusUnprocessableEntity, metav1.StatusReasonInvalid, "a webhook says no")
 			return true
 		}
@@ -232,7 +232,7 @@ func TestAtomicSetsAFailedUpgradeBack(t *testing.T) {
 	w.breaks(func(rw http.ResponseWriter, r *http.Request) bool {
 		if r.Method == http.MethodPatch && onPath(r, "/widgets/w") && !refused {
 			refused = true
-			kubetest.Fail(rw, http.StatusUnprocessableEntity, metav1.StatusReasonInvalid, "a webhook says no")
+			kubetest.Fail(rw, http.StatusBadRequest, metav1.StatusReasonBadRequest, "a webhook says no")
 			return true
 		}
 		return false
@@ -241,7 +241,8 @@ func TestAtomicSetsAFailedUpgradeBack(t *testing.T) {
 	_, err = d.Deploy(t.Context(), atomically(configMap("a", "two"), configMap("b", "two"), widget("2")))
 	require.ErrorContains(t, err, "failed, and has been rolled back due to atomic being set")
 	require.ErrorContains(t, err, "a webhook says no")
-	assert.True(t, IsFinal(err))
+	assert.True(t, IsRejected(err))
+	assert.False(t, IsFinal(err), "the cause is on the cluster")
 	assert.Equal(t, map[string]any{"key": "one"}, w.data("a"))
 	assert.False(t, w.has("ConfigMap", appNamespace, "b"))
 	states := w.states(appNamespace, "app")
@@ -254,7 +255,7 @@ func TestAtomicRemovesAFailedInstall(t *testing.T) {
 	job := raw("app", configMap("a", "one"), "apiVersion: example.com/v1\nkind: Widget\nmetadata:\n  name: w\n")
 	job.Options.Helm = &fleet.HelmOptions{Atomic: true, TimeoutSeconds: 20}
 	w.breaks(func(rw http.ResponseWriter, r *http.Request) bool {
-		if r.Method == http.MethodPost && onPath(r, "/widgets") {
+		if isWrite(r) && onPath(r, "/widgets") {
 			kubetest.Fail(rw, http.StatusUnprocessableEntity, metav1.StatusReasonInvalid, "a webhook says no")
 			return true
 		}

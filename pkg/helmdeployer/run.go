@@ -3,6 +3,7 @@ package helmdeployer
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"helm.sh/helm/v3/pkg/action"
@@ -26,6 +27,9 @@ func (op *operation) run() (*release.Release, error) {
 	if op.rendered, err = op.render(); err != nil {
 		return nil, fmt.Errorf("release %s/%s: %w", op.namespace, op.name, err)
 	}
+	if err := op.retain(); err != nil {
+		return nil, fmt.Errorf("release %s/%s: %w", op.namespace, op.name, err)
+	}
 	if op.isInstall() {
 		done, err = op.install()
 	} else {
@@ -38,6 +42,25 @@ func (op *operation) run() (*release.Release, error) {
 		return nil, op.undo(fmt.Errorf("release %s/%s: %w", op.namespace, op.name, err))
 	}
 	return done, op.confirm(done)
+}
+
+// retain excludes the objects from pruning that became hooks or whose file is now skipped.
+func (op *operation) retain() error {
+	if op.isNew() {
+		return nil
+	}
+	for _, revision := range slices.Compact([]*release.Release{op.base(), op.last}) {
+		objects, err := op.rendered.Retained(revision.Manifest)
+		if err != nil {
+			return err
+		}
+		infos, err := op.client.Infos(objects, true)
+		if err != nil {
+			return err
+		}
+		op.client.Retain(infos...)
+	}
+	return nil
 }
 
 // confirm makes sure that the record says how it went: Helm passes over it when the last write of an install fails.
@@ -57,9 +80,9 @@ func (op *operation) install() (*release.Release, error) {
 	install.ReleaseName, install.Namespace = op.name, op.namespace
 	// A record of a release that was uninstalled by hand is in nobody's way.
 	install.Replace = true
-	install.TakeOwnership = helm.TakeOwnership || op.job.Agent || len(op.others) > 0
+	install.TakeOwnership = helm.TakeOwnership || op.job.Agent || len(op.others) > 0 || !op.isNew()
 	install.Wait, install.WaitForJobs, install.Timeout = op.waits(), helm.WaitForJobs, op.timeout()
-	// Ours are made by makeWay, also where a release is upgraded.
+	// prepare has installed them, as it does for an upgrade.
 	install.SkipCRDs = true
 	install.PostRenderer = op.rendered
 	return install.RunWithContext(context.Background(), op.rendered.Placeholder, op.values)
@@ -93,13 +116,14 @@ func (op *operation) setID() string {
 
 // accept has the last word before anything is changed.
 func (op *operation) accept(objects []*unstructured.Unstructured) error {
-	if len(objects) == 0 && !op.isInstall() {
+	op.findOwnNamespace(objects)
+	if len(objects) == 0 && !op.isNew() {
 		had, err := render.Decode([]byte(op.base().Manifest))
 		if err != nil || len(had) > 0 {
 			return &EmptyError{Had: len(had)}
 		}
 	}
-	if op.isInstall() && len(op.others) > 0 && !op.job.helm().TakeOwnership && !op.job.Agent {
+	if op.isNew() && len(op.others) > 0 && !op.job.helm().TakeOwnership && !op.job.Agent {
 		if err := op.checkOwners(objects); err != nil {
 			return err
 		}

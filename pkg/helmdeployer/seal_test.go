@@ -120,7 +120,7 @@ func TestEachRevisionBearsItsOwnSeal(t *testing.T) {
 	w.breaks(func(rw http.ResponseWriter, r *http.Request) bool {
 		if r.Method == http.MethodPatch && onPath(r, "/widgets/w") && !refused {
 			refused = true
-			kubetest.Fail(rw, http.StatusUnprocessableEntity, metav1.StatusReasonInvalid, "a webhook says no")
+			kubetest.Fail(rw, http.StatusBadRequest, metav1.StatusReasonBadRequest, "a webhook says no")
 			return true
 		}
 		return false
@@ -155,7 +155,7 @@ func TestANewAgentRollsBackToNoForgedRecord(t *testing.T) {
 			w.breaks(func(rw http.ResponseWriter, r *http.Request) bool {
 				if isWrite(r) && onPath(r, "/widgets") && !refused {
 					refused = true
-					kubetest.Fail(rw, http.StatusUnprocessableEntity, metav1.StatusReasonInvalid, "a webhook says no")
+					kubetest.Fail(rw, http.StatusBadRequest, metav1.StatusReasonBadRequest, "a webhook says no")
 					return true
 				}
 				return false

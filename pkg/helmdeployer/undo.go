@@ -61,6 +61,10 @@ func (op *operation) undo(failure error) error {
 	if op.last != nil && all[0].Version == op.last.Version {
 		return failure
 	}
+	op.undone = true
+	if op.deployed != nil { // not the newest superseded revision: a failed rollback gives that status to a failed upgrade
+		return op.undoUpgrade(failure, op.deployed)
+	}
 	if op.last == nil && len(op.others) == 0 && !op.adopted {
 		return op.undoInstall(failure)
 	}
@@ -180,6 +184,7 @@ func (op *operation) undoUpgrade(failure error, to *release.Release) error {
 	if err := op.d.vouch(op.ctx, op.owner, to); err != nil {
 		return errors.Join(failure, fmt.Errorf("the release is not rolled back: %w", err))
 	}
+	op.client.AllowUnknownFields = true
 	rollback := action.NewRollback(op.config)
 	rollback.Version, rollback.MaxHistory = to.Version, op.maxHistory()
 	rollback.Wait, rollback.WaitForJobs, rollback.Timeout = true, op.job.helm().WaitForJobs, op.timeout()

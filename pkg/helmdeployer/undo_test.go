@@ -19,7 +19,7 @@ import (
 // refuses has no widget made.
 func (w *world) refuses() {
 	w.breaks(func(rw http.ResponseWriter, r *http.Request) bool {
-		if r.Method == http.MethodPost && onPath(r, "/widgets") {
+		if isWrite(r) && onPath(r, "/widgets") {
 			kubetest.Fail(rw, http.StatusUnprocessableEntity, metav1.StatusReasonInvalid, "a webhook says no")
 			return true
 		}
@@ -57,7 +57,8 @@ func TestAFailedNewNameLeavesWhatRuns(t *testing.T) {
 		_, err = d.Deploy(t.Context(), job)
 		require.ErrorContains(t, err, "has been rolled back due to atomic being set")
 		require.ErrorContains(t, err, "a webhook says no")
-		assert.True(t, IsFinal(err))
+		assert.True(t, IsRejected(err))
+		assert.False(t, IsFinal(err), "the cause is on the cluster")
 		assert.Equal(t, map[string]any{"key": "one"}, w.data("a"))
 		live := w.Object("ConfigMap", appNamespace, "a")
 		assert.Equal(t, running, live.GetUID())
@@ -89,7 +90,7 @@ func TestAFailedNewNameThatCannotBeTakenBackIsNotFinal(t *testing.T) {
 	require.NoError(t, err)
 	refused := false
 	w.breaks(func(rw http.ResponseWriter, r *http.Request) bool {
-		refused = refused || r.Method == http.MethodPost && onPath(r, "/widgets")
+		refused = refused || isWrite(r) && onPath(r, "/widgets")
 		if isWrite(r) && refused && !onPath(r, "/secrets") {
 			kubetest.Fail(rw, http.StatusUnprocessableEntity, metav1.StatusReasonInvalid, "field is immutable")
 			return true
@@ -99,7 +100,7 @@ func TestAFailedNewNameThatCannotBeTakenBackIsNotFinal(t *testing.T) {
 	job := named("new", configMap("a", "two"), widget)
 	_, err = d.Deploy(t.Context(), job)
 	require.ErrorIs(t, err, errHalfway)
-	assert.False(t, IsFinal(err))
+	assert.False(t, IsRejected(err))
 	w.refuses()
 	_, err = d.Deploy(t.Context(), job)
 	require.ErrorContains(t, err, "has been rolled back due to atomic being set")
@@ -129,7 +130,8 @@ func TestAFailedInstallRemovesOnlyWhatItMade(t *testing.T) {
 			job.Options.Helm.TakeOwnership = name == "of people"
 			_, err := d.Deploy(t.Context(), job)
 			require.ErrorContains(t, err, "but for what was there before it")
-			assert.True(t, IsFinal(err))
+			assert.True(t, IsRejected(err))
+			assert.False(t, IsFinal(err), "the cause is on the cluster")
 			require.True(t, w.has("ConfigMap", appNamespace, "a"))
 			assert.Equal(t, running, w.Object("ConfigMap", appNamespace, "a").GetUID())
 			assert.False(t, w.has("ConfigMap", appNamespace, "fresh"))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 	"helm.sh/helm/v3/pkg/action"
+	"helm.sh/helm/v3/pkg/kube"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -139,6 +140,10 @@ func (d *Deployer) uninstall(ctx context.Context, release Deployed) (identity *c
 		return nil, nil, unproven(release)
 	}
 	client := identity.NewClient(ctx, cluster.Release{Namespace: release.Namespace, Name: release.Name}, debug)
+	client.AllowUnknownFields, client.Receivers = true, d.receivers(ctx, release.BundleID, 0)
+	if client.Leftovers, err = leftovers(client, records); err != nil {
+		return nil, nil, err
+	}
 	uninstall := action.NewUninstall(configure(identity, client, records))
 	uninstall.IgnoreNotFound, uninstall.Timeout = true, cluster.HookTimeout
 	uninstall.DeletionPropagation = "background"
@@ -151,6 +156,14 @@ func (d *Deployer) uninstall(ctx context.Context, release Deployed) (identity *c
 	}
 	d.trusted.drop(release.Namespace, release.Name)
 	return identity, notes, nil
+}
+
+// leftovers returns the objects of the deployed revision if a failed one follows it. Helm uninstalls only the newest.
+func leftovers(client *cluster.Client, records *history.Records) (kube.ResourceList, error) {
+	if deployed, err := newestDeployed(records); err == nil && deployed != records.Newest() {
+		return strays(client, deployed.Manifest)
+	}
+	return nil, nil
 }
 
 func unproven(release Deployed) error {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -13,7 +14,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/rancher/fleet/pkg/helmdeployer/cluster"
-	"github.com/rancher/fleet/pkg/helmdeployer/render"
 )
 
 const (
@@ -23,19 +23,11 @@ const (
 	podSecurityPrefix = "pod-security.kubernetes.io/"
 )
 
-// makeWay makes what must be there before the first object of a release: its namespace, and the definitions that come with
-// the chart. It is called once the bundle is rendered and accepted.
-func (op *operation) makeWay() error {
-	if create := op.job.Options.CreateNamespace; create == nil || *create {
-		if err := op.makeNamespace(); err != nil {
-			return err
-		}
-	}
-	return op.client.InstallDefinitions(render.ChartCRDs(op.bundle.Chart))
-}
-
 // makeNamespace is on the bundle's behalf, but an account that may not create namespaces can use one that is there.
 func (op *operation) makeNamespace() error {
+	if create := op.job.Options.CreateNamespace; create != nil && !*create {
+		return nil
+	}
 	self, err := op.d.self()
 	if err != nil {
 		return err
@@ -48,6 +40,10 @@ func (op *operation) makeNamespace() error {
 		return fmt.Errorf("namespace %s: %w", op.namespace, err)
 	}
 	made := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: op.namespace, Labels: map[string]string{"name": op.namespace}}}
+	if op.ownNamespace != nil { // so that a retry recognizes it, and admission sees its labels
+		maps.Copy(made.Labels, op.ownNamespace.GetLabels())
+		made.Annotations = op.ownNamespace.GetAnnotations()
+	}
 	if _, err := op.identity.Kube.CoreV1().Namespaces().Create(op.ctx, made, metav1.CreateOptions{}); err != nil && !apierrors.IsAlreadyExists(err) {
 		return fmt.Errorf("namespace %s: %w", op.namespace, err)
 	}
@@ -61,7 +57,15 @@ func (op *operation) markNamespace() error {
 		return nil
 	}
 	namespaces := op.identity.Kube.CoreV1().Namespaces()
-	err := mark(op.ctx, namespaces, op.namespace, options.NamespaceLabels, options.NamespaceAnnotations)
+	labels, annotations := maps.Clone(options.NamespaceLabels), maps.Clone(options.NamespaceAnnotations)
+	// Removing what the bundle's own Namespace manifest sets would show as drift.
+	if op.ownNamespace != nil && labels != nil {
+		maps.Copy(labels, op.ownNamespace.GetLabels())
+	}
+	if op.ownNamespace != nil && annotations != nil {
+		maps.Copy(annotations, op.ownNamespace.GetAnnotations())
+	}
+	err := mark(op.ctx, namespaces, op.namespace, labels, annotations)
 	if apierrors.IsForbidden(err) {
 		return &NamespaceForbidden{Namespace: op.namespace, Err: err}
 	}
@@ -108,6 +112,26 @@ func namespaceLabels(live, wanted map[string]string) map[string]string {
 		}
 	}
 	return labels
+}
+
+// podSecurityWarnings names the labels that namespaceLabels filters out.
+func podSecurityWarnings(labels map[string]string) (warnings []string) {
+	for _, key := range slices.Sorted(maps.Keys(labels)) {
+		if strings.HasPrefix(key, podSecurityPrefix) {
+			warnings = append(warnings, fmt.Sprintf("namespaceLabels: Pod Security label %s was not applied: set it on the Namespace itself", key))
+		}
+	}
+	return warnings
+}
+
+// findOwnNamespace remembers the release's Namespace, as it will be applied, if the bundle declares it.
+func (op *operation) findOwnNamespace(objects []*unstructured.Unstructured) {
+	for _, object := range objects {
+		if object.GetAPIVersion() == "v1" && object.GetKind() == "Namespace" && object.GetName() == op.namespace {
+			op.ownNamespace = object.DeepCopy()
+			op.client.SetOwner(op.ownNamespace)
+		}
+	}
 }
 
 // checkOwners is for the first deployment of a bundle under a new name: what its earlier releases own is taken over, what

@@ -156,7 +156,8 @@ spec:
 	job := b.bundle("force", selector("two"), claim("ReadWriteOnce"))
 	_, err := b.Deploy(b.ctx(), job)
 	require.ErrorContains(t, err, "field is immutable")
-	assert.True(t, helmdeployer.IsFinal(err))
+	assert.True(t, helmdeployer.IsRejected(err))
+	assert.False(t, helmdeployer.IsFinal(err), "the cause is on the cluster")
 	job.Options.Helm = &fleet.HelmOptions{Force: true}
 	b.deploy(job)
 	web, err := b.Kube.AppsV1().Deployments(b.namespace).Get(b.ctx(), "web", metav1.GetOptions{})

@@ -178,7 +178,8 @@ func TestAWaitEnds(t *testing.T) {
 	job.Options.Helm = &fleet.HelmOptions{TimeoutSeconds: 2}
 	_, err := b.Deploy(b.ctx(), job)
 	require.ErrorContains(t, err, `timed out waiting for the condition: not ready after 2s: Deployment "never"`)
-	assert.True(t, helmdeployer.IsFinal(err))
+	assert.True(t, helmdeployer.IsRejected(err))
+	assert.False(t, helmdeployer.IsFinal(err), "the cause is on the cluster")
 
 	job.Options.Helm.TimeoutSeconds = 600
 	ctx, cancel := context.WithCancel(b.ctx())
@@ -215,7 +216,8 @@ spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: non
 		job.Options.Helm = &fleet.HelmOptions{TimeoutSeconds: 2, Atomic: atomic}
 		_, err := b.Deploy(b.ctx(), job)
 		require.ErrorContains(t, err, `hook not done after 2s: Job "never"`)
-		assert.True(t, helmdeployer.IsFinal(err))
+		assert.True(t, helmdeployer.IsRejected(err))
+		assert.False(t, helmdeployer.IsFinal(err), "the cause is on the cluster")
 		assert.Equal(t, "one", b.value("c"))
 	}
 	job.Files = job.Files[:2]

@@ -26,7 +26,8 @@ func TestAFailedNewNameLeavesWhatRuns(t *testing.T) {
 	job.Release, job.Options.Helm = first.ID, &fleet.HelmOptions{ReleaseName: "renamed", TimeoutSeconds: 2, Atomic: true}
 	_, err = b.Deploy(b.ctx(), job)
 	require.ErrorContains(t, err, "has been rolled back due to atomic being set")
-	assert.True(t, helmdeployer.IsFinal(err))
+	assert.True(t, helmdeployer.IsRejected(err))
+	assert.False(t, helmdeployer.IsFinal(err), "the cause is on the cluster")
 	live, err := maps.Get(b.ctx(), "a", metav1.GetOptions{})
 	require.NoError(t, err)
 	assert.Equal(t, running.UID, live.UID)

@@ -35,7 +35,7 @@ type Cluster interface {
 	Watch(kind schema.GroupKind) (cache.ListerWatcher, error)
 	// Get reads an object. It is nil if there is none, or no such kind.
 	Get(ctx context.Context, kind schema.GroupVersionKind, key Key) (*unstructured.Unstructured, error)
-	// List reads the objects of a bundle of one kind and namespace.
+	// List reads the objects of a bundle of one kind and namespace; with an empty hash, all objects.
 	List(ctx context.Context, kind schema.GroupVersionKind, namespace, hash string, each func(*unstructured.Unstructured)) error
 	// Try says what a patch would make of an object, and changes nothing.
 	Try(ctx context.Context, kind schema.GroupVersionKind, key Key, patch types.PatchType, data []byte) (*unstructured.Unstructured, error)
@@ -171,7 +171,10 @@ func (c *cluster) List(ctx context.Context, kind schema.GroupVersionKind, namesp
 	if objects == nil || err != nil {
 		return err
 	}
-	options := metav1.ListOptions{LabelSelector: HashLabel + "=" + hash, Limit: pageSize}
+	options := metav1.ListOptions{Limit: pageSize}
+	if hash != "" {
+		options.LabelSelector = HashLabel + "=" + hash
+	}
 	for {
 		page, err := objects.List(ctx, options)
 		if apierrors.IsNotFound(err) || apierrors.IsMethodNotSupported(err) {

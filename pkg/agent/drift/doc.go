@@ -5,6 +5,6 @@
 // one watch for each kind, shared by all bundles, of metadata alone, and remembers of each object no more than what was
 // found when it was last read; Status reads again only what has changed since.
 //
-// It may import client-go, pkg/kube and the pure packages. It writes nothing to the cluster: to tell a change by
+// It may import client-go, pkg/kube, pkg/helmdeployer/cluster and the pure packages. It writes nothing to the cluster: to tell a change by
 // others from a value that the server writes in its own way, it asks the server by a dry run.
 package drift

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/kubernetes/scheme"
 
+	helmcluster "github.com/rancher/fleet/pkg/helmdeployer/cluster"
 	"github.com/rancher/fleet/pkg/names"
 )
 
@@ -76,7 +77,7 @@ func dropObjectSet(notes map[string]any) {
 func ofKind(key Key, want map[string]any, live *unstructured.Unstructured) {
 	switch key.Group + "/" + key.Kind {
 	case "/Secret":
-		mergeStringData(want)
+		helmcluster.MergeStringData(want)
 	case "/Service":
 		dropEmpty(want, "spec", "clusterIP")
 		dropEmpty(want, "spec", "loadBalancerIP")
@@ -98,25 +99,6 @@ func ofKind(key Key, want map[string]any, live *unstructured.Unstructured) {
 		dropPlaceholder(want, "spec", "conversion", "webhook", "clientConfig", "caBundle")
 	case "apiregistration.k8s.io/APIService":
 		dropPlaceholder(want, "spec", "caBundle")
-	}
-}
-
-// mergeStringData does what the server does with stringData, which it never gives back.
-func mergeStringData(want map[string]any) {
-	plain, ok := want["stringData"].(map[string]any)
-	if !ok {
-		return
-	}
-	delete(want, "stringData")
-	data, ok := want["data"].(map[string]any)
-	if !ok {
-		data = map[string]any{}
-		want["data"] = data
-	}
-	for name, value := range plain {
-		if text, ok := value.(string); ok {
-			data[name] = base64.StdEncoding.EncodeToString([]byte(text))
-		}
 	}
 }
 

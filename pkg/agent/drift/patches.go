@@ -22,6 +22,8 @@ type comparePatch struct {
 	expression *regexp.Regexp
 	ignore     bool
 	steps      []jsonpatch.Patch
+	// paths are the fields that the steps exclude from the comparison.
+	paths [][]string
 }
 
 func compilePatches(patches []fleet.ComparePatch) []comparePatch {
@@ -64,6 +66,9 @@ func (p *comparePatch) add(operation fleet.Operation) {
 		}
 		if patch, err := jsonpatch.DecodePatch(raw); err == nil {
 			p.steps = append(p.steps, patch)
+			if op != "test" {
+				p.paths = append(p.paths, splitPointer(operation.Path))
+			}
 		}
 	}
 }

@@ -64,14 +64,14 @@ func (p *Plan) Examine(key Key, live *unstructured.Unstructured) (found Observat
 	found.APIVersion = desired.GetAPIVersion()
 	found.NotReady = p.notReady(live)
 	change = p.change(key, desired, live)
-	found.Patch = patchText(key, change)
+	found.Patch, found.replicasDrifted = patchText(key, change), hasReplicas(change)
 	return found, change
 }
 
 // change is what differs, after both sides were brought into the same form.
 func (p *Plan) change(key Key, desired, live *unstructured.Unstructured) map[string]any {
 	want, have, shape := normal(key, desired, live)
-	if within, ok := p.scaled[key]; ok && within.holds(have) {
+	if within, ok := p.scaled[key]; ok && within.holds(have) || scaledByKEDA(live) {
 		unstructured.RemoveNestedField(want, "spec", "replicas")
 	}
 	for _, patch := range p.patches {

@@ -2,6 +2,7 @@ package drift
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -113,6 +114,9 @@ type reading struct {
 	found map[Key]finding
 	// absent, tries and extras count what is bounded.
 	absent, tries, extras int
+	// searched holds the namespaces whose autoscalers were listed, and searchErr the failures.
+	searched  []string
+	searchErr error
 }
 
 func (r *reading) all(ctx context.Context, groups map[group][]Key) error {
@@ -122,7 +126,7 @@ func (r *reading) all(ctx context.Context, groups map[group][]Key) error {
 			return err
 		}
 	}
-	return nil
+	return r.searchErr
 }
 
 func (r *reading) group(ctx context.Context, at group, keys []Key) error {
@@ -168,6 +172,10 @@ func (r *reading) group(ctx context.Context, at group, keys []Key) error {
 // look compares one object. The object is not kept.
 func (r *reading) look(ctx context.Context, key Key, live *unstructured.Unstructured) {
 	observation, change := r.plan.Examine(key, live)
+	if observation.replicasDrifted {
+		r.searchErr = errors.Join(r.searchErr, r.findAutoscalers(ctx, key.Namespace))
+		observation, change = r.plan.Examine(key, live)
+	}
 	if change != nil {
 		observation.Patch = patchText(key, r.inEffect(ctx, key, live, change))
 	}

@@ -30,6 +30,8 @@ type Result struct {
 	// Unwatched says that the result rests on something that no watch reports: an object of another's, or a kind that
 	// is not served. It is to be looked at again after a while.
 	Unwatched bool
+	// Correction covers all drifted objects, including those that ModifiedStatus has no room for.
+	Correction Correction `json:"-"`
 }
 
 // Observation is what was found of one object: all that is remembered of it.
@@ -45,6 +47,8 @@ type Observation struct {
 	Patch string
 	// NotReady says why the object is not ready, nil if it is.
 	NotReady *summary.Summary
+
+	replicasDrifted bool
 }
 
 // Condition is the status and the message of the conditions Ready and Monitored.

@@ -1,8 +1,13 @@
 package drift
 
 import (
+	"context"
+	"maps"
 	"math"
+	"slices"
+	"strings"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
@@ -10,9 +15,9 @@ import (
 // span is how many replicas an autoscaler may choose.
 type span struct{ min, max int64 }
 
-// scaledByOthers are the workloads whose number of replicas an autoscaler of the same release decides.
+// scaledByOthers are the workloads whose number of replicas an autoscaler among the objects decides.
 func scaledByOthers(objects map[Key]*unstructured.Unstructured) map[Key]span {
-	var result map[Key]span
+	result := map[Key]span{}
 	for key, obj := range objects {
 		if key.Group != "autoscaling" || key.Kind != "HorizontalPodAutoscaler" {
 			continue
@@ -24,9 +29,6 @@ func scaledByOthers(objects map[Key]*unstructured.Unstructured) map[Key]span {
 		gv, err := schema.ParseGroupVersion(apiVersion)
 		if err != nil {
 			continue
-		}
-		if result == nil {
-			result = map[Key]span{}
 		}
 		within := span{min: 1, max: math.MaxInt64}
 		if least, ok := whole(obj.Object, "spec", "minReplicas"); ok {
@@ -60,4 +62,29 @@ func whole(object map[string]any, path ...string) (int64, bool) {
 	default:
 		return 0, false
 	}
+}
+
+func hasReplicas(object map[string]any) bool {
+	_, found, _ := unstructured.NestedFieldNoCopy(object, "spec", "replicas")
+	return found
+}
+
+// scaledByKEDA reports whether KEDA set the replicas. It scales to and from zero itself, outside its autoscaler's range.
+func scaledByKEDA(live *unstructured.Unstructured) bool {
+	return hasReplicas(live.Object) && slices.ContainsFunc(live.GetManagedFields(), func(entry metav1.ManagedFieldsEntry) bool {
+		return entry.Subresource == "scale" && strings.HasPrefix(entry.Manager, "keda")
+	})
+}
+
+var autoscalerKind = schema.GroupVersionKind{Group: "autoscaling", Version: "v2", Kind: "HorizontalPodAutoscaler"}
+
+// findAutoscalers adds the autoscalers of a namespace to the plan, whoever created them. It lists them once per reading.
+func (r *reading) findAutoscalers(ctx context.Context, namespace string) error {
+	if namespace == "" || slices.Contains(r.searched, namespace) {
+		return nil
+	}
+	r.searched = append(r.searched, namespace)
+	return r.cfg.Cluster.List(ctx, autoscalerKind, namespace, "", func(autoscaler *unstructured.Unstructured) {
+		maps.Copy(r.plan.scaled, scaledByOthers(map[Key]*unstructured.Unstructured{placedKey(autoscaler): autoscaler}))
+	})
 }

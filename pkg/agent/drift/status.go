@@ -40,6 +40,7 @@ func (p *Plan) Status(observed map[Key]Observation) Result {
 		entry, differs := p.entry(key, found, exists)
 		if differs {
 			modified = append(modified, entry)
+			result.Correction.add(key, found, p.patches)
 			if entry.Create {
 				counts.Missing++
 			} else {
@@ -110,7 +111,7 @@ func (p *Plan) entry(key Key, found Observation, exists bool) (fleet.ModifiedSta
 	switch {
 	case !exists || found.Foreign:
 		entry.Create, entry.Exist = true, exists
-		return entry, !p.ignored(key)
+		return entry, !p.ignored(key) && (exists || !expires(key, p.objects[key]))
 	case found.Patch != "":
 		entry.Patch = found.Patch
 		return entry, true

@@ -7,6 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	helmcluster "github.com/rancher/fleet/pkg/helmdeployer/cluster"
 	"github.com/rancher/fleet/pkg/names"
 )
 
@@ -14,7 +15,7 @@ const (
 	// HashLabel is on every object of a bundle; its value tells the bundles apart.
 	HashLabel = names.ApplyPrefix + "hash"
 	// pruneLabel with the value false keeps an object from being reported as extra.
-	pruneLabel = names.ApplyPrefix + "prune"
+	pruneLabel = helmcluster.PruneLabel
 )
 
 // Key names an object, whatever the version of its kind.

@@ -1,125 +1,144 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
-	"regexp"
+	"slices"
 
+	"golang.org/x/sync/errgroup"
 	"helm.sh/helm/v3/pkg/kube"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/cli-runtime/pkg/resource"
+	"k8s.io/client-go/util/retry"
 
 	"github.com/rancher/fleet/pkg/helmdeployer/render"
 )
 
-// Create makes objects: definitions first, then the rest.
+// concurrency limits how many objects of one kind are written at a time.
+const concurrency = 16
+
+// Create applies a hook, or the objects of a release when Helm found none of them on the cluster.
 func (c *Client) Create(resources kube.ResourceList) (*kube.Result, error) {
-	definitions := resources.Filter(isDefinition)
-	if len(definitions) == 0 {
-		return c.create(resources)
+	result := &kube.Result{Created: resources}
+	if slices.ContainsFunc(resources, isHook) {
+		c.ranHooks = true
+		return result, c.inOrder(resources, c.createHook)
 	}
-	if _, err := c.create(definitions); err != nil {
-		return nil, err
+	if err := c.inOrder(resources, c.create); err != nil {
+		return result, err
 	}
-	if err := c.established(definitions); err != nil {
-		return nil, err
-	}
-	if _, err := c.create(resources.Difference(definitions)); err != nil {
-		return nil, err
-	}
-	return &kube.Result{Created: resources}, nil
+	return result, c.prune(nil, resources)
 }
 
-func (c *Client) create(resources kube.ResourceList) (*kube.Result, error) {
-	if err := c.ctx.Err(); err != nil {
-		return nil, err
-	}
-	if len(resources) == 0 {
-		return &kube.Result{}, nil
-	}
-	return c.Client.Create(resources)
-}
-
-// Update makes what is on the cluster what target says, on the basis of original. It always merges three ways: without the
-// live object a change by somebody else to a custom resource would stay.
+// Update applies target server-side, then prunes the objects that only original or a failed attempt declared.
 func (c *Client) Update(original, target kube.ResourceList, force bool) (*kube.Result, error) {
-	return c.UpdateThreeWayMerge(original, target, force)
-}
-
-// UpdateThreeWayMerge applies definitions first, then the rest, and removes what is no longer wanted last.
-func (c *Client) UpdateThreeWayMerge(original, target kube.ResourceList, force bool) (*kube.Result, error) {
-	total := &kube.Result{}
-	force = force || c.Recreate
+	result := &kube.Result{Updated: target}
 	if c.Settle {
 		if err := c.settle(target); err != nil {
-			return total, err
+			return result, err
 		}
 	}
-	definitions := target.Filter(isDefinition)
-	if len(definitions) > 0 {
-		if err := c.apply(total, c.basis(original, definitions), definitions, force); err != nil {
-			return total, err
-		}
-		if err := c.established(definitions); err != nil {
-			return total, err
-		}
+	c.retainAdopted(original, target)
+	previous := byID(slices.Concat(original, c.Strays))
+	err := c.inOrder(target, func(info *resource.Info) error {
+		return c.update(info, previous[idOf(info)], nil, force)
+	})
+	if err != nil {
+		return result, err
 	}
-	rest := target.Difference(definitions)
-	if c.RecreateClasses {
-		classes := rest.Filter(isPriorityClass)
-		if err := c.apply(total, c.basis(original, classes), classes, true); err != nil {
-			return total, err
-		}
-		rest = rest.Difference(classes)
-	}
-	if err := c.apply(total, c.basis(original, rest), rest, force); err != nil {
-		return total, err
-	}
-	return total, c.prune(total, original, target)
+	return result, c.prune(original, target)
 }
 
-// apply creates and patches; nothing is removed.
-func (c *Client) apply(total *kube.Result, original, target kube.ResourceList, force bool) error {
-	if err := c.ctx.Err(); err != nil {
+// UpdateThreeWayMerge is Update. Helm calls it for an install that takes ownership.
+func (c *Client) UpdateThreeWayMerge(original, target kube.ResourceList, force bool) (*kube.Result, error) {
+	return c.Update(original, target, force)
+}
+
+// Adjust returns what to apply for a declared object, given its live state. It modifies neither.
+type Adjust func(declared, live *unstructured.Unstructured) *unstructured.Unstructured
+
+// Restore applies objects again and prunes nothing.
+func (c *Client) Restore(target kube.ResourceList, adjust Adjust, force bool) error {
+	return c.inOrder(target, func(info *resource.Info) error { return c.update(info, nil, adjust, force) })
+}
+
+// inOrder writes CRDs, waits until they are served, and then writes the other objects.
+func (c *Client) inOrder(resources kube.ResourceList, write func(*resource.Info) error) error {
+	crds := resources.Filter(isDefinition)
+	if err := c.byKind(crds, write); err != nil {
 		return err
 	}
-	if len(target) == 0 {
-		return nil
-	}
-	if !force {
-		result, err := c.Client.UpdateThreeWayMerge(original, target, false)
-		add(total, result)
+	if err := c.established(crds); err != nil {
 		return err
 	}
-	for _, info := range target {
-		one := kube.ResourceList{info}
-		result, err := c.Client.UpdateThreeWayMerge(original.Intersect(one), one, false)
-		if err != nil && isUnchangeable(err) {
-			err = c.replace(info, err)
+	return c.byKind(resources.Filter(func(info *resource.Info) bool { return !isDefinition(info) }), write)
+}
+
+// byKind handles neighbouring objects of one kind concurrently. Like Helm it continues after an error, because a later
+// object, such as a webhook's Deployment, may be what the failed one needs.
+func (c *Client) byKind(resources kube.ResourceList, handle func(*resource.Info) error) error {
+	errs := make([]error, len(resources))
+	var group errgroup.Group
+	group.SetLimit(concurrency)
+	for i, info := range resources {
+		if i > 0 && idOf(info).GroupKind != idOf(resources[i-1]).GroupKind {
+			_ = group.Wait() // errors are collected in errs
 		}
-		add(total, result)
+		if errs[i] = c.ctx.Err(); errs[i] != nil {
+			break
+		}
+		group.Go(func() error {
+			errs[i] = safely(describe(info), func() error { return handle(info) })
+			return nil
+		})
+	}
+	_ = group.Wait()
+	errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil })
+	if len(errs) > maxNamed {
+		errs = append(errs[:maxNamed], fmt.Errorf("%d more objects failed", len(errs)-maxNamed))
+	}
+	return errors.Join(errs...)
+}
+
+func (c *Client) create(info *resource.Info) error {
+	return failed("creating", info, retry.RetryOnConflict(conflictBackoff, func() error {
+		return c.applyNew(info, applicable(objectOf(info)))
+	}))
+}
+
+// update applies one object that may exist. previous holds the forms in which earlier revisions declared it.
+func (c *Client) update(info *resource.Info, previous []*unstructured.Unstructured, adjust Adjust, force bool) error {
+	declared := applicable(objectOf(info))
+	desired := declared
+	err := retry.RetryOnConflict(conflictBackoff, func() error {
+		live, err := c.get(info)
 		if err != nil {
 			return err
 		}
+		if live == nil {
+			return c.applyNew(info, declared)
+		}
+		if adjust != nil {
+			desired = adjust(declared, live)
+			desired.SetResourceVersion(live.GetResourceVersion()) // values copied from live must still be current
+		}
+		return c.applyExisting(info, change{desired: desired, live: live, previous: previous})
+	})
+	switch {
+	case !isImmutable(err):
+		return failed("applying", info, err)
+	case force || c.Recreate || c.RecreateClasses && idOf(info).GroupKind == priorityClass:
+		return c.replace(info, desired, err)
+	case irreplaceable[idOf(info).GroupKind]:
+		return failed("applying", info, err)
 	}
-	return nil
+	return fmt.Errorf("%w; set helm.force (for drift, correctDrift.force) to delete and recreate it", failed("applying", info, err))
 }
 
-func add(total, result *kube.Result) {
-	if result == nil {
-		return
-	}
-	total.Created = append(total.Created, result.Created...)
-	total.Updated = append(total.Updated, result.Updated...)
-	total.Deleted = append(total.Deleted, result.Deleted...)
-}
+var priorityClass = schema.GroupKind{Group: "scheduling.k8s.io", Kind: "PriorityClass"}
 
-// unchangeable are the answers of API servers to a change of what cannot be changed.
-var unchangeable = regexp.MustCompile(`(?i)immutable|Forbidden: updates to|may not change once set|may not be changed`)
-
-func isUnchangeable(err error) bool { return unchangeable.MatchString(err.Error()) }
-
-// irreplaceable are kinds whose removal takes more with it than the object.
+// irreplaceable are kinds whose deletion also deletes data or other objects.
 var irreplaceable = map[schema.GroupKind]bool{
 	{Kind: "Namespace"}:             true,
 	{Kind: "PersistentVolume"}:      true,
@@ -127,30 +146,18 @@ var irreplaceable = map[schema.GroupKind]bool{
 	{Group: "apiextensions.k8s.io", Kind: "CustomResourceDefinition"}: true,
 }
 
-// replace removes an object that cannot be changed and makes it again.
-func (c *Client) replace(info *resource.Info, because error) error {
-	kind := info.Mapping.GroupVersionKind.GroupKind()
-	if irreplaceable[kind] {
-		return fmt.Errorf("%s %q is not removed and made again, although force is set, because what it holds would be lost: %w", kind.Kind, info.Name, because)
+// replace deletes and recreates an object that cannot be updated.
+func (c *Client) replace(info *resource.Info, desired *unstructured.Unstructured, cause error) error {
+	if irreplaceable[idOf(info).GroupKind] {
+		return fmt.Errorf("%s is not removed and made again, although force is set, because what it holds would be lost: %w", describe(info), shorten(cause))
 	}
-	// Reading the live object overwrites what an info holds: this one is for that.
-	live := *info
-	if _, errs := c.Client.Delete(kube.ResourceList{&live}); len(errs) > 0 {
-		return fmt.Errorf("removing %s %q to make it again: %w", kind.Kind, info.Name, errs[0])
+	if err := c.deleteObject(info, nil, background); err != nil {
+		return failed("recreating", info, err)
 	}
-	if err := c.WaitForDelete(kube.ResourceList{&live}, goneTimeout); err != nil {
-		return fmt.Errorf("removing %s %q to make it again: %w", kind.Kind, info.Name, err)
+	if err := c.WaitForDelete(kube.ResourceList{info}, goneTimeout); err != nil {
+		return failed("recreating", info, err)
 	}
-	_, err := c.create(kube.ResourceList{info})
-	return err
+	return failed("recreating", info, c.applyNew(info, applicable(desired)))
 }
 
-func isPriorityClass(info *resource.Info) bool {
-	kind := info.Mapping.GroupVersionKind
-	return kind.Group == "scheduling.k8s.io" && kind.Kind == "PriorityClass"
-}
-
-func isDefinition(info *resource.Info) bool {
-	object, ok := info.Object.(*unstructured.Unstructured)
-	return ok && render.IsCRD(object)
-}
+func isDefinition(info *resource.Info) bool { return render.IsCRD(objectOf(info)) }

@@ -8,9 +8,9 @@ import (
 
 	"helm.sh/helm/v3/pkg/chartutil"
 	"helm.sh/helm/v3/pkg/kube"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/cli-runtime/pkg/resource"
 
 	"github.com/rancher/fleet/pkg/helmdeployer/render"
 )
@@ -42,6 +42,18 @@ type Client struct {
 	Recreate, RecreateClasses bool
 	// Settle waits, before objects are applied, for those that are being removed.
 	Settle bool
+	// AllowUnknownFields is for manifests that are already deployed, possibly by an agent that did not reject such fields.
+	AllowUnknownFields bool
+	// ShareWithHelm leaves the helm command the owner of the fields that it applied.
+	ShareWithHelm bool
+	// Leftovers are objects that an uninstall deletes besides those of the newest revision.
+	Leftovers kube.ResourceList
+	// Receivers, if set, returns the other bundles that declare an object.
+	Receivers func(ObjectID) ([]Receiver, error)
+	// spared holds the hooks that Delete left in place, which WaitForDelete must not wait for.
+	spared   map[*resource.Info]bool
+	retained map[ObjectID]bool
+	ranHooks bool
 	// troubles are errors that Helm does not pass on.
 	troubles []error
 }
@@ -49,11 +61,15 @@ type Client struct {
 // NewClient is for one operation.
 func (i *Identity) NewClient(ctx context.Context, release Release, log func(string, ...any)) *Client {
 	inner := &kube.Client{Factory: factory{identity: i}, Log: log, Namespace: release.Namespace}
-	return &Client{Client: inner, ctx: ctx, identity: i, release: release, defined: map[schema.GroupVersionKind]render.Kind{}}
+	return &Client{
+		Client: inner, ctx: ctx, identity: i, release: release,
+		defined: map[schema.GroupVersionKind]render.Kind{}, spared: map[*resource.Info]bool{}, retained: map[ObjectID]bool{},
+	}
 }
 
 var (
 	_ kube.Interface                    = (*Client)(nil)
+	_ kube.InterfaceLogs                = (*Client)(nil)
 	_ kube.InterfaceExt                 = (*Client)(nil)
 	_ kube.InterfaceThreeWayMerge       = (*Client)(nil)
 	_ kube.InterfaceDeletionPropagation = (*Client)(nil)
@@ -99,29 +115,6 @@ func (c *Client) Build(reader io.Reader, validate bool) (kube.ResourceList, erro
 		c.Define(objects)
 	}
 	return c.Infos(objects, !validate)
-}
-
-// Delete removes objects, those of other releases apart: hooks, which bear no mark.
-func (c *Client) Delete(resources kube.ResourceList) (*kube.Result, []error) {
-	return c.delete(resources, false, metav1.DeletePropagationBackground)
-}
-
-// DeleteWithPropagationPolicy removes the objects of a release that is uninstalled, those only that it has marked as its
-// own. The record says which they are, and whoever may write Secrets in its namespace can write any name into it.
-func (c *Client) DeleteWithPropagationPolicy(resources kube.ResourceList, policy metav1.DeletionPropagation) (*kube.Result, []error) {
-	return c.delete(resources, true, policy)
-}
-
-func (c *Client) delete(resources kube.ResourceList, surely bool, policy metav1.DeletionPropagation) (*kube.Result, []error) {
-	own, err := c.own(resources, surely)
-	if err != nil {
-		return nil, c.trouble(err)
-	}
-	if len(own) == 0 {
-		return &kube.Result{}, nil
-	}
-	result, errs := c.Client.DeleteWithPropagationPolicy(own, policy)
-	return result, c.trouble(errs...)
 }
 
 func (c *Client) trouble(errs ...error) []error {

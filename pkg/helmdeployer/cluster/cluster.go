@@ -13,7 +13,7 @@ import (
 	"k8s.io/client-go/metadata"
 	"k8s.io/client-go/rest"
 
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 )
 
 // Cluster is the cluster that is deployed to.
@@ -31,7 +31,7 @@ type Cluster struct {
 func Connect(cfg *rest.Config, now func() time.Time) (*Cluster, error) {
 	cfg = rest.CopyConfig(cfg)
 	cfg.QPS, cfg.RateLimiter = -1, nil
-	kube.WithCallTimeout(cfg, kube.CallTimeout)
+	clientconfig.WithCallTimeout(cfg, clientconfig.CallTimeout)
 	pool, err := rest.TransportFor(cfg)
 	if err != nil {
 		return nil, fmt.Errorf("connecting to the cluster: %w", err)

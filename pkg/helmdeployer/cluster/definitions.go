@@ -3,8 +3,8 @@ package cluster
 import (
 	"fmt"
 
-	"helm.sh/helm/v3/pkg/kube"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/cli-runtime/pkg/resource"
 )
 
 // InstallDefinitions makes the definitions of a chart's crds folder that are not there, and waits until they are served. As
@@ -20,21 +20,19 @@ func (c *Client) InstallDefinitions(objects []*unstructured.Unstructured) error 
 	if err != nil {
 		return fmt.Errorf("the definitions of the chart: %w", err)
 	}
-	var missing kube.ResourceList
-	for _, info := range infos {
-		object, err := Live(info)
-		if err != nil {
-			return fmt.Errorf("the definitions of the chart: %w", err)
+	err = c.inOrder(infos, func(info *resource.Info) error {
+		live, err := c.get(info)
+		switch {
+		case err != nil:
+			return failed("reading", info, err)
+		case live == nil:
+			return c.create(info)
 		}
-		if object == nil {
-			missing.Append(info)
-		}
-	}
-	if len(missing) == 0 {
+		info.Object = live // wait for the versions that it has, which may differ from the chart's
 		return nil
-	}
-	if _, err := installer.Create(missing); err != nil {
-		return fmt.Errorf("the definitions of the chart: %w", err)
+	})
+	if err != nil {
+		return fmt.Errorf("installing the chart's crds directory: %w", err)
 	}
 	return nil
 }

@@ -13,7 +13,8 @@ import (
 	"github.com/rancher/fleet/pkg/helmdeployer/render"
 )
 
-// Infos are objects with where they are served. A lenient caller does without those whose kind is surely not served.
+// Infos are objects with where they are served. With lenient, an API version that is no longer served is replaced by a
+// served one, and objects whose kind is not served at all are left out.
 func (c *Client) Infos(objects []*unstructured.Unstructured, lenient bool) (kube.ResourceList, error) {
 	clients := map[schema.GroupVersion]resource.RESTClient{}
 	var infos kube.ResourceList
@@ -21,7 +22,13 @@ func (c *Client) Infos(objects []*unstructured.Unstructured, lenient bool) (kube
 		kind := object.GroupVersionKind()
 		mapping, err := c.mapping(kind)
 		if meta.IsNoMatchError(err) && lenient && c.identity.cluster.served.absent(kind) {
-			continue
+			if mapping, err = c.mapping(kind.GroupKind().WithVersion("")); meta.IsNoMatchError(err) {
+				continue
+			}
+			if err == nil {
+				kind = mapping.GroupVersionKind
+				object.SetGroupVersionKind(kind)
+			}
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s %q: %w", kind.Kind, object.GetName(), err)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/rancher/fleet/pkg/registration"
+	"github.com/rancher/fleet/pkg/safetext"
 )
 
 // maxPanic bounds what is told of a panic, and of where it was: it may have words of a chart in it.
@@ -17,10 +17,10 @@ const maxPanic = 200
 func safely(what string, do func() error) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			said := registration.Printable(fmt.Sprint(r), maxPanic)
-			what = registration.Printable(what, maxPanic)
+			said := safetext.Printable(fmt.Sprint(r), maxPanic)
+			what = safetext.Printable(what, maxPanic)
 			logrus.Errorf("panic, %s: %s\n%s", what, said, debug.Stack())
-			err = fmt.Errorf("%s: waiting for it ended in a panic, which is a fault of Helm or of this agent: %s", what, said)
+			err = fmt.Errorf("%s: handling it ended in a panic, which is a fault of Helm or of this agent: %s", what, said)
 		}
 	}()
 	return do()

@@ -1,142 +1,168 @@
 package cluster
 
 import (
-	"errors"
-	"fmt"
+	"slices"
+	"strings"
 
 	"helm.sh/helm/v3/pkg/kube"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/cli-runtime/pkg/resource"
+	"k8s.io/client-go/util/retry"
+
+	"github.com/rancher/fleet/pkg/helmdeployer/render"
+	"github.com/rancher/fleet/pkg/names"
 )
 
-// Marks that Helm puts on the objects of a release.
 const (
-	ManagedByLabel             = "app.kubernetes.io/managed-by"
-	ManagedBy                  = "Helm"
-	ReleaseNameAnnotation      = "meta.helm.sh/release-name"
-	ReleaseNamespaceAnnotation = "meta.helm.sh/release-namespace"
+	background = metav1.DeletePropagationBackground
+	// PruneLabel with the value "false" keeps drift detection from reporting an object as extra.
+	PruneLabel = names.ApplyPrefix + "prune"
 )
 
-// Own marks objects as the release's.
-func (c *Client) Own(infos kube.ResourceList) error {
+// Receiver is another bundle that declares an object which this release drops.
+type Receiver struct {
+	Release Release
+	// SetID is the bundle's apply set.
+	SetID string
+	// Identity is the ServiceAccount that deploys the bundle.
+	Identity *Identity
+}
+
+// DeleteWithPropagationPolicy deletes the objects of a release that is uninstalled.
+func (c *Client) DeleteWithPropagationPolicy(resources kube.ResourceList, policy metav1.DeletionPropagation) (*kube.Result, []error) {
+	if err := c.removeAll(slices.Concat(resources, c.Leftovers), nil, policy); err != nil {
+		return nil, c.trouble(err)
+	}
+	return &kube.Result{Deleted: resources}, nil
+}
+
+// Retain excludes objects from pruning for the rest of the operation.
+func (c *Client) Retain(infos ...*resource.Info) {
 	for _, info := range infos {
-		object, err := meta.Accessor(info.Object)
-		if err != nil {
-			return fmt.Errorf("%s %q: %w", info.Mapping.GroupVersionKind.Kind, info.Name, err)
+		c.retained[idOf(info)] = true
+	}
+}
+
+// retainAdopted keeps a rollback from deleting the objects that existed before the upgrade declared them. Helm passes those
+// in both lists.
+func (c *Client) retainAdopted(original, target kube.ResourceList) {
+	for _, info := range target {
+		if slices.Contains(original, info) && !c.Strays.Contains(info) {
+			c.Retain(info)
 		}
-		object.SetLabels(with(object.GetLabels(), ManagedByLabel, ManagedBy))
-		annotations := with(object.GetAnnotations(), ReleaseNameAnnotation, c.release.Name)
-		object.SetAnnotations(with(annotations, ReleaseNamespaceAnnotation, c.release.Namespace))
 	}
-	return nil
 }
 
-func with(marks map[string]string, key, value string) map[string]string {
-	if marks == nil {
-		marks = map[string]string{}
-	}
-	marks[key] = value
-	return marks
+// prune deletes the objects that original or a failed attempt declared and target does not.
+func (c *Client) prune(original, target kube.ResourceList) error {
+	return c.removeAll(slices.Concat(original, c.Strays), target, background)
 }
 
-// Owner is the release that an object belongs to, by the marks that Helm puts on it.
-func Owner(object metav1.Object) (namespace, name string) {
-	annotations := object.GetAnnotations()
-	return annotations[ReleaseNamespaceAnnotation], annotations[ReleaseNameAnnotation]
-}
-
-// whose says whether a live object is this release's, or marked as another's.
-func (c *Client) whose(object metav1.Object) (ours, others bool) {
-	namespace, name := Owner(object)
-	if namespace == "" && name == "" {
-		return false, false
+func (c *Client) removeAll(resources, except kube.ResourceList, policy metav1.DeletionPropagation) error {
+	skip := map[ObjectID]bool{}
+	for _, info := range except {
+		skip[idOf(info)] = true
 	}
-	ours = namespace == c.release.Namespace && name == c.release.Name
-	return ours, !ours
-}
-
-// Live reads an object, and leaves the info as it is; nil means that there is none.
-func Live(info *resource.Info) (metav1.Object, error) {
-	found, err := resource.NewHelper(info.Client, info.Mapping).Get(info.Namespace, info.Name)
-	if apierrors.IsNotFound(err) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("reading %s %q: %w", info.Mapping.GroupVersionKind.Kind, info.Name, err)
-	}
-	object, err := meta.Accessor(found)
-	if err != nil {
-		return nil, fmt.Errorf("reading %s %q: %w", info.Mapping.GroupVersionKind.Kind, info.Name, err)
-	}
-	return object, nil
-}
-
-// own leaves out what another release has taken over since. Where only what is surely this release's counts, it leaves out
-// what bears no mark of it, too.
-func (c *Client) own(resources kube.ResourceList, surely bool) (kube.ResourceList, error) {
-	var own kube.ResourceList
+	var dropped kube.ResourceList
 	for _, info := range resources {
-		object, err := Live(info)
-		if err != nil {
-			return nil, err
+		if !skip[idOf(info)] {
+			skip[idOf(info)] = true
+			dropped.Append(info)
 		}
-		if object != nil {
-			if ours, others := c.whose(object); others || surely && !ours {
-				continue
-			}
-		}
-		own.Append(info)
 	}
-	return own, nil
+	return c.byKind(dropped, func(info *resource.Info) error {
+		return failed("deleting", info, retry.RetryOnConflict(conflictBackoff, func() error { return c.remove(info, policy) }))
+	})
 }
 
-// prune removes what the release had, or an earlier attempt, and what it no longer wants. Only that goes which the release
-// has marked as its own, and what is to be kept stays: whoever may write Secrets in the release's namespace can write
-// any name into its record.
-func (c *Client) prune(total *kube.Result, original, target kube.ResourceList) error {
-	var errs []error
-	for _, info := range original.Difference(target) {
-		errs = append(errs, c.remove(total, info))
-	}
-	for _, info := range c.Strays.Difference(target).Difference(original) {
-		errs = append(errs, c.remove(total, info))
-	}
-	return errors.Join(errs...)
-}
-
-func (c *Client) remove(total *kube.Result, info *resource.Info) error {
-	object, err := Live(info)
-	if err != nil || object == nil {
+// remove deletes an object only if its own annotations name this release: anyone who can write Secrets in the release's
+// namespace can add objects to the manifest.
+func (c *Client) remove(info *resource.Info, policy metav1.DeletionPropagation) error {
+	info, live, err := c.getInAnyVersion(info)
+	if live == nil {
 		return err
 	}
-	if ours, _ := c.whose(object); !ours || object.GetAnnotations()[kube.ResourcePolicyAnno] == kube.KeepPolicy {
+	if ours, _ := c.whose(live); !ours {
 		return nil
 	}
-	_, errs := c.Client.Delete(kube.ResourceList{info})
-	if len(errs) > 0 {
-		return fmt.Errorf("removing %s %q: %w", info.Mapping.GroupVersionKind.Kind, info.Name, errs[0])
+	if c.retained[idOf(info)] {
+		_, err := c.patchMetadata(c.identity, info, metav1.ObjectMeta{Labels: map[string]string{PruneLabel: "false"}})
+		return err
 	}
-	total.Deleted = append(total.Deleted, info)
-	return nil
+	if moved, err := c.handOver(info, live); moved || err != nil {
+		return err
+	}
+	if live.GetAnnotations()[kube.ResourcePolicyAnno] == kube.KeepPolicy {
+		return nil
+	}
+	// The precondition protects an object that another release adopts at this moment.
+	return c.deleteObject(info, &metav1.Preconditions{ResourceVersion: new(live.GetResourceVersion())}, policy)
 }
 
-// settle waits for objects that are being removed: a change to one would be lost with it.
-func (c *Client) settle(target kube.ResourceList) error {
-	var going kube.ResourceList
-	for _, info := range target {
-		object, err := Live(info)
-		if err != nil {
-			return err
-		}
-		if object != nil && object.GetDeletionTimestamp() != nil {
-			copied := *info
-			going.Append(&copied)
+// handOver assigns an object to another bundle that declares it. The receiver's ServiceAccount does the write, so a bundle
+// can neither adopt nor preserve an object that it has no permission for.
+func (c *Client) handOver(info *resource.Info, live *unstructured.Unstructured) (bool, error) {
+	if c.Receivers == nil {
+		return false, nil
+	}
+	receivers, err := c.Receivers(idOf(info))
+	if err != nil {
+		return false, err
+	}
+	for _, to := range receivers {
+		_, err := c.patchMetadata(to.Identity, info, metav1.ObjectMeta{
+			ResourceVersion: live.GetResourceVersion(),
+			Labels:          map[string]string{render.HashLabel: names.ObjectSetHash(to.SetID, "", "", "")},
+			Annotations: map[string]string{
+				render.SetAnnotation: to.SetID, ReleaseNameAnnotation: to.Release.Name, ReleaseNamespaceAnnotation: to.Release.Namespace,
+			},
+		})
+		if !apierrors.IsForbidden(err) {
+			return err == nil, err
 		}
 	}
-	if len(going) == 0 {
+	return false, nil
+}
+
+func (c *Client) deleteObject(info *resource.Info, preconditions *metav1.Preconditions, policy metav1.DeletionPropagation) error {
+	err := c.identity.resource(info).Delete(c.ctx, info.Name, metav1.DeleteOptions{Preconditions: preconditions, PropagationPolicy: &policy})
+	if apierrors.IsNotFound(err) {
 		return nil
 	}
-	return c.WaitForDelete(going, goneTimeout)
+	return err
+}
+
+// getInAnyVersion reads an object, through another API version if the cached one is no longer served. The object is nil if
+// it does not exist.
+func (c *Client) getInAnyVersion(info *resource.Info) (*resource.Info, *unstructured.Unstructured, error) {
+	live, err := c.identity.resource(info).Get(c.ctx, info.Name, metav1.GetOptions{})
+	if !apierrors.IsNotFound(err) {
+		return info, live, err
+	}
+	if isMissingObject(err) {
+		return info, nil, nil
+	}
+	served := c.identity.cluster.served
+	served.refresh(0)
+	mapping, err := served.mapping(idOf(info).WithVersion(""))
+	if meta.IsNoMatchError(err) {
+		return info, nil, nil
+	}
+	if err != nil {
+		return info, nil, err
+	}
+	moved := &resource.Info{Mapping: mapping, Namespace: info.Namespace, Name: info.Name}
+	live, err = c.identity.resource(moved).Get(c.ctx, info.Name, metav1.GetOptions{})
+	if isMissingObject(err) {
+		return moved, nil, nil
+	}
+	return moved, live, err
+}
+
+// isMissingObject distinguishes the 404 for an object from the 404 for an API version.
+func isMissingObject(err error) bool {
+	return apierrors.IsNotFound(err) && !strings.Contains(err.Error(), "could not find the requested resource")
 }

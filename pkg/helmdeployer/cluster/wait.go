@@ -72,6 +72,7 @@ func (c *Client) WaitForDelete(resources kube.ResourceList, timeout time.Duratio
 	if timeout <= 0 {
 		timeout = HookTimeout
 	}
+	resources = resources.Filter(func(info *resource.Info) bool { return !c.spared[info] })
 	return c.await("still there", resources, timeout, 4*soonPeriod, func(_ context.Context, info *resource.Info) (bool, error) {
 		object, err := Live(info)
 		if err != nil && !isTransient(err) {
@@ -136,7 +137,7 @@ func (c *Client) await(what string, resources kube.ResourceList, timeout, period
 func named(resources kube.ResourceList) []string {
 	var all []string
 	for _, info := range resources {
-		all = append(all, fmt.Sprintf("%s %q", info.Mapping.GroupVersionKind.Kind, info.Name))
+		all = append(all, describe(info))
 	}
 	return all
 }
@@ -151,9 +152,10 @@ func isTransient(err error) bool {
 // established waits until the kinds of definitions are served, and makes them known.
 func (c *Client) established(definitions kube.ResourceList) error {
 	served := c.identity.cluster.served
-	unknown := definitions.Filter(func(info *resource.Info) bool {
+	isUnknown := func(info *resource.Info) bool {
 		return slices.ContainsFunc(defined(info), func(kind render.Kind) bool { return !served.knows(kind.Kind) })
-	})
+	}
+	unknown := definitions.Filter(isUnknown)
 	if len(unknown) == 0 {
 		return nil
 	}
@@ -161,8 +163,16 @@ func (c *Client) established(definitions kube.ResourceList) error {
 	err := c.await("not served", unknown, establishTimeout, soonPeriod, func(_ context.Context, info *resource.Info) (bool, error) {
 		return !slices.ContainsFunc(defined(info), func(kind render.Kind) bool { return !isServed(client, kind) }), nil
 	})
-	served.refresh(0)
-	return err
+	if err != nil {
+		return err
+	}
+	// The aggregated discovery document that fills the cache can lag behind the document of the group.
+	return c.await("not served", unknown, establishTimeout, 4*soonPeriod, func(_ context.Context, info *resource.Info) (bool, error) {
+		if isUnknown(info) {
+			served.refresh(0)
+		}
+		return !isUnknown(info), nil
+	})
 }
 
 func defined(info *resource.Info) []render.Kind {

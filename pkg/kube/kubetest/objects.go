@@ -27,6 +27,10 @@ func (s *Server) serveObjects(w http.ResponseWriter, r *http.Request, to target)
 	}
 	s.lock.Lock()
 	defer s.lock.Unlock()
+	if r.Header.Get("Content-Type") == string(types.ApplyPatchType) {
+		s.apply(w, r, to)
+		return
+	}
 	switch verb {
 	case "list":
 		s.list(w, r, to)

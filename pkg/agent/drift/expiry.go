@@ -1,0 +1,26 @@
+package drift
+
+import (
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+)
+
+// expires reports whether Kubernetes itself deletes an object after a while. Its absence is not drift: correcting it would
+// run a Job over and over.
+func expires(key Key, declared *unstructured.Unstructured) bool {
+	switch key.Group + "/" + key.Kind {
+	case "batch/Job":
+		return isSet(declared.Object, "spec", "ttlSecondsAfterFinished")
+	case "/Secret":
+		return declared.Object["type"] == string(corev1.SecretTypeBootstrapToken) &&
+			(isSet(declared.Object, "data", "expiration") || isSet(declared.Object, "stringData", "expiration"))
+	case "/Event", "events.k8s.io/Event", "certificates.k8s.io/CertificateSigningRequest":
+		return true
+	}
+	return false
+}
+
+func isSet(object map[string]any, path ...string) bool {
+	value, _, _ := unstructured.NestedFieldNoCopy(object, path...)
+	return value != nil
+}

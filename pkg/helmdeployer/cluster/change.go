@@ -1,0 +1,121 @@
+package cluster
+
+import (
+	"reflect"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
+	"sigs.k8s.io/structured-merge-diff/v6/value"
+)
+
+// change is the update of one existing object.
+type change struct {
+	desired, live *unstructured.Unstructured
+	// previous holds the object as the deployed revision and any failed attempts since declared it.
+	previous []*unstructured.Unstructured
+}
+
+// isNoop reports whether applying would certainly change nothing. owned are the fields of our last apply.
+func (ch change) isNoop(owned *fieldpath.Set) bool {
+	if !contains(ch.live.Object, ch.desired.Object) {
+		return false
+	}
+	for _, previous := range ch.previous {
+		if !contains(ch.desired.Object, previous.Object) {
+			return false
+		}
+	}
+	// An atomic map, such as a selector, is owned as a leaf. Applying removes the keys that others added to it.
+	for path := range owned.Leaves().All() {
+		desired, declared := lookup(ch.desired.Object, path)
+		live, _ := lookup(ch.live.Object, path)
+		if fields, _ := desired.(map[string]any); !declared || len(fields) > 0 && !reflect.DeepEqual(live, desired) {
+			return false
+		}
+	}
+	return true
+}
+
+// contains reports whether whole equals part, apart from additional map keys.
+func contains(whole, part any) bool {
+	switch part := part.(type) {
+	case map[string]any:
+		fields, ok := whole.(map[string]any)
+		for name, field := range part {
+			if !contains(fields[name], field) {
+				return false
+			}
+		}
+		return ok
+	case []any:
+		items, _ := whole.([]any)
+		return slices.EqualFunc(items, part, contains)
+	}
+	return whole == part
+}
+
+// drops reports whether an earlier revision declared a field and this one does not.
+func (ch change) drops(path fieldpath.Path) bool {
+	return !declares(ch.desired, path) &&
+		slices.ContainsFunc(ch.previous, func(previous *unstructured.Unstructured) bool { return declares(previous, path) })
+}
+
+// dropped returns the fields of a set that this revision drops, with everything below them.
+func (ch change) dropped(fields *fieldpath.Set) *fieldpath.Set {
+	return fields.Difference(fields.RecursiveDifference(filter(fields, ch.drops)))
+}
+
+func filter(fields *fieldpath.Set, keep func(fieldpath.Path) bool) *fieldpath.Set {
+	kept := fieldpath.NewSet()
+	for path := range fields.All() {
+		if keep(path) {
+			kept.Insert(path)
+		}
+	}
+	return kept
+}
+
+func declares(object *unstructured.Unstructured, path fieldpath.Path) bool {
+	_, found := lookup(object.Object, path)
+	return found
+}
+
+// lookup follows a managedFields path. It needs no schema, because the path names the keys of each list.
+func lookup(node any, path fieldpath.Path) (any, bool) {
+	for _, step := range path {
+		if step.FieldName != nil {
+			fields, _ := node.(map[string]any)
+			var found bool
+			if node, found = fields[*step.FieldName]; !found {
+				return nil, false
+			}
+			continue
+		}
+		items, _ := node.([]any)
+		i := slices.IndexFunc(items, func(item any) bool { return selects(step, item) })
+		if i < 0 {
+			return nil, false
+		}
+		node = items[i]
+	}
+	return node, true
+}
+
+// selects reports whether a path element refers to a list item. A key that the item omits was defaulted by the server.
+func selects(step fieldpath.PathElement, item any) bool {
+	if step.Key == nil {
+		return step.Value != nil && value.Equals(*step.Value, value.NewValueInterface(item))
+	}
+	fields, ok := item.(map[string]any)
+	for _, key := range *step.Key {
+		given := fields[key.Name]
+		if given == nil && key.Name == "protocol" {
+			given = "TCP"
+		}
+		if given != nil && !value.Equals(key.Value, value.NewValueInterface(given)) {
+			return false
+		}
+	}
+	return ok
+}

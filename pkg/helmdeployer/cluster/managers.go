@@ -1,0 +1,156 @@
+package cluster
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/cli-runtime/pkg/resource"
+	"k8s.io/client-go/util/retry"
+	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
+)
+
+const (
+	// FieldManager owns the fields that bundles declare. Upstream Fleet's agent applies under the same name.
+	FieldManager = "fleetagent"
+	// helmManager is the field manager of the helm command.
+	helmManager = "helm"
+)
+
+// clientSideManagers are the names under which Fleet writes without server-side apply.
+var clientSideManagers = []string{FieldManager, "fleet", "fleet-agent"}
+
+// manager is a decoded managedFields entry.
+type manager struct {
+	metav1.ManagedFieldsEntry
+	set *fieldpath.Set
+}
+
+func (m *manager) appliesAs(name string) bool {
+	return m.Manager == name && m.Operation == metav1.ManagedFieldsOperationApply && m.Subresource == ""
+}
+
+func (m *manager) isClientSide() bool {
+	return m.Operation == metav1.ManagedFieldsOperationUpdate && m.Subresource == ""
+}
+
+// managers are the managedFields of one object.
+type managers struct {
+	apiVersion string
+	entries    []*manager
+}
+
+func managersOf(live *unstructured.Unstructured) (*managers, error) {
+	all := &managers{apiVersion: live.GetAPIVersion()}
+	for _, entry := range live.GetManagedFields() {
+		set := fieldpath.NewSet()
+		if entry.FieldsV1 != nil {
+			if err := set.FromJSON(entry.FieldsV1.GetRawReader()); err != nil {
+				return nil, fmt.Errorf("managedFields of manager %q: %w", entry.Manager, err)
+			}
+		}
+		all.entries = append(all.entries, &manager{entry, set})
+	}
+	return all, nil
+}
+
+// applier returns the server-side apply entry of a manager, adding an empty one if there is none.
+func (m *managers) applier(name string) *manager {
+	for _, entry := range m.entries {
+		if entry.appliesAs(name) {
+			return entry
+		}
+	}
+	entry := &manager{set: fieldpath.NewSet(), ManagedFieldsEntry: metav1.ManagedFieldsEntry{
+		Manager: name, Operation: metav1.ManagedFieldsOperationApply, APIVersion: m.apiVersion, FieldsType: "FieldsV1",
+	}}
+	m.entries = append(m.entries, entry)
+	return entry
+}
+
+func (m *managers) fields(name string) *fieldpath.Set { return m.applier(name).set }
+
+// migrate makes FieldManager the only owner of the fields that a change drops, since apply deletes no others, and retires
+// Fleet's client-side entries. It reports whether anything changed.
+//
+// client-go's csaupgrade moves whole entries by name. That would delete values which no manifest declared, and miss fields
+// shared with whatever created an adopted object.
+func (m *managers) migrate(ch change) (changed bool) {
+	ours := m.applier(FieldManager)
+	before := ours.set
+	for _, entry := range m.entries {
+		if !entry.isClientSide() && !entry.appliesAs(helmManager) {
+			continue // autoscalers, status writers and deliberate co-owners keep their fields
+		}
+		taken := ch.dropped(entry.set)
+		left := entry.set.Difference(taken)
+		if slices.Contains(clientSideManagers, entry.Manager) {
+			taken = taken.Union(filter(left, func(path fieldpath.Path) bool { return declares(ch.desired, path) }))
+			left = fieldpath.NewSet()
+		}
+		changed = changed || !left.Equals(entry.set)
+		ours.set, entry.set = ours.set.Union(taken), left
+	}
+	// Keys that were applied as stringData have no owner in data.
+	data, _ := ch.live.Object["data"].(map[string]any)
+	for key := range data {
+		if path := fieldpath.MakePathOrDie("data", key); ch.drops(path) {
+			ours.set = ours.set.Union(fieldpath.NewSet(path))
+		}
+	}
+	return changed || !ours.set.Equals(before)
+}
+
+// setManagers replaces the managedFields of an object, provided that it has not changed since it was read.
+func (c *Client) setManagers(info *resource.Info, live *unstructured.Unstructured, m *managers) (*unstructured.Unstructured, error) {
+	patch := metav1.ObjectMeta{ResourceVersion: live.GetResourceVersion()}
+	for _, entry := range m.entries {
+		if entry.set.Empty() {
+			continue
+		}
+		raw, err := entry.set.ToJSON()
+		if err != nil {
+			return nil, err
+		}
+		entry.FieldsV1 = metav1.NewFieldsV1(string(raw))
+		patch.ManagedFields = append(patch.ManagedFields, entry.ManagedFieldsEntry)
+	}
+	return c.patchMetadata(c.identity, info, patch)
+}
+
+func (c *Client) patchMetadata(as *Identity, info *resource.Info, metadata metav1.ObjectMeta) (*unstructured.Unstructured, error) {
+	data, err := json.Marshal(metav1.PartialObjectMetadata{ObjectMeta: metadata})
+	if err != nil {
+		return nil, err
+	}
+	return as.resource(info).Patch(c.ctx, info.Name, types.MergePatchType, data, metav1.PatchOptions{FieldManager: FieldManager})
+}
+
+// returnToHelm makes the helm command the only owner again of the fields that it owned before our apply, so that a later
+// "helm upgrade" of the agent chart meets no conflict. Applying as "helm" instead would make the chart and the bundle delete
+// each other's fields.
+func (c *Client) returnToHelm(info *resource.Info, live *unstructured.Unstructured, owned *fieldpath.Set) error {
+	return retry.RetryOnConflict(conflictBackoff, func() (err error) {
+		if live == nil {
+			if live, err = c.get(info); live == nil {
+				return err
+			}
+		}
+		m, err := managersOf(live)
+		if err != nil {
+			return err
+		}
+		ours, helm := m.applier(FieldManager), m.applier(helmManager)
+		shared := ours.set.Intersection(owned)
+		if shared.Empty() {
+			return nil
+		}
+		ours.set, helm.set = ours.set.Difference(shared), helm.set.Union(shared)
+		_, err = c.setManagers(info, live, m)
+		live = nil
+		return err
+	})
+}

@@ -1,0 +1,101 @@
+package cluster
+
+import (
+	"encoding/base64"
+	"fmt"
+
+	"helm.sh/helm/v3/pkg/kube"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/cli-runtime/pkg/resource"
+	"k8s.io/client-go/dynamic"
+)
+
+// ObjectID identifies an object in any API version.
+type ObjectID struct {
+	schema.GroupKind
+	Namespace, Name string
+}
+
+// IDOf returns the ID of an object whose namespace is filled in.
+func IDOf(object *unstructured.Unstructured) ObjectID {
+	return ObjectID{object.GroupVersionKind().GroupKind(), object.GetNamespace(), object.GetName()}
+}
+
+func idOf(info *resource.Info) ObjectID {
+	return ObjectID{info.Mapping.GroupVersionKind.GroupKind(), info.Namespace, info.Name}
+}
+
+// objectOf returns the object of an info that Infos built.
+func objectOf(info *resource.Info) *unstructured.Unstructured {
+	if object, ok := info.Object.(*unstructured.Unstructured); ok {
+		return object
+	}
+	return &unstructured.Unstructured{}
+}
+
+func describe(info *resource.Info) string {
+	return fmt.Sprintf("%s %q", info.Mapping.GroupVersionKind.Kind, info.Name)
+}
+
+// byID groups the applicable forms of objects.
+func byID(resources kube.ResourceList) map[ObjectID][]*unstructured.Unstructured {
+	forms := map[ObjectID][]*unstructured.Unstructured{}
+	for _, info := range resources {
+		forms[idOf(info)] = append(forms[idOf(info)], applicable(objectOf(info)))
+	}
+	return forms
+}
+
+func (i *Identity) resource(info *resource.Info) dynamic.ResourceInterface {
+	return i.Dynamic.Resource(info.Mapping.Resource).Namespace(info.Namespace)
+}
+
+// get returns nil if the object does not exist.
+func (c *Client) get(info *resource.Info) (*unstructured.Unstructured, error) {
+	live, err := c.identity.resource(info).Get(c.ctx, info.Name, metav1.GetOptions{})
+	if apierrors.IsNotFound(err) {
+		return nil, nil
+	}
+	return live, err
+}
+
+// applicable returns a copy of a declared object that is fit for server-side apply.
+func applicable(declared *unstructured.Unstructured) *unstructured.Unstructured {
+	object := declared.DeepCopy()
+	// Manifests exported from a cluster carry these. Apply rejects them or treats them as preconditions.
+	for _, field := range []string{"managedFields", "resourceVersion", "uid", "creationTimestamp", "generation", "selfLink"} {
+		unstructured.RemoveNestedField(object.Object, "metadata", field)
+	}
+	if IDOf(object).GroupKind == (schema.GroupKind{Kind: "Secret"}) {
+		MergeStringData(object.Object)
+	}
+	return object
+}
+
+// MergeStringData moves a Secret's stringData into its data. The API server does so only after it has recorded field
+// ownership, so it would never delete a key removed from stringData. Malformed values stay for the server to reject.
+func MergeStringData(secret map[string]any) {
+	plain, ok := secret["stringData"].(map[string]any)
+	if !ok {
+		return
+	}
+	if secret["data"] == nil {
+		secret["data"] = map[string]any{}
+	}
+	data, ok := secret["data"].(map[string]any)
+	if !ok {
+		return
+	}
+	for key, value := range plain {
+		if text, ok := value.(string); ok || value == nil {
+			data[key] = base64.StdEncoding.EncodeToString([]byte(text))
+			delete(plain, key)
+		}
+	}
+	if len(plain) == 0 {
+		delete(secret, "stringData")
+	}
+}

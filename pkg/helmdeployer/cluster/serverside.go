@@ -1,0 +1,145 @@
+package cluster
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	jsonpatch "gopkg.in/evanphx/json-patch.v4"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/jsonmergepatch"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/cli-runtime/pkg/resource"
+)
+
+// conflictBackoff outlasts the status updates of a workload that is rolling out.
+var conflictBackoff = wait.Backoff{Steps: 8, Duration: 10 * time.Millisecond, Factor: 2, Jitter: 0.5}
+
+// applyNew creates an object. It falls back to a plain create for objects that server-side apply cannot represent and for
+// ServiceAccounts without the patch permission.
+func (c *Client) applyNew(info *resource.Info, desired *unstructured.Unstructured) error {
+	_, err := c.serverSideApply(info, desired)
+	if !c.needsFallback(err) && !apierrors.IsForbidden(err) {
+		return err
+	}
+	if _, second := c.post(info, desired); !apierrors.IsAlreadyExists(second) {
+		return second
+	}
+	return err
+}
+
+// applyExisting updates an object, unless it is up to date.
+func (c *Client) applyExisting(info *resource.Info, ch change) error {
+	managers, err := managersOf(ch.live)
+	if err != nil {
+		return err
+	}
+	if ch.isNoop(managers.fields(FieldManager)) {
+		return nil
+	}
+	if managers.migrate(ch) {
+		migrated, err := c.setManagers(info, ch.live, managers)
+		if err != nil {
+			return err
+		}
+		if ch.desired.GetResourceVersion() != "" {
+			ch.desired.SetResourceVersion(migrated.GetResourceVersion())
+		}
+	}
+	applied, err := c.serverSideApply(info, ch.desired)
+	switch {
+	case c.needsFallback(err):
+		return c.mergePatch(info, ch, err)
+	case err == nil && c.ShareWithHelm:
+		return c.returnToHelm(info, applied, managers.fields(helmManager))
+	}
+	return err
+}
+
+func (c *Client) serverSideApply(info *resource.Info, desired *unstructured.Unstructured) (*unstructured.Unstructured, error) {
+	data, err := desired.MarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return c.identity.resource(info).Patch(c.ctx, info.Name, types.ApplyPatchType, escapeForYAML(data),
+		metav1.PatchOptions{FieldManager: FieldManager, Force: new(true), FieldValidation: c.validation()})
+}
+
+// escapeForYAML escapes the characters that JSON allows in a string and YAML rejects or folds. The API server parses an
+// apply request as YAML.
+func escapeForYAML(data []byte) []byte {
+	return notYAML.ReplaceAllFunc(data, func(char []byte) []byte { return fmt.Appendf(nil, `\u%04x`, []rune(string(char))[0]) })
+}
+
+var notYAML = regexp.MustCompile(`[\x{7f}-\x{9f}\x{feff}\x{fffe}\x{ffff}]`)
+
+func (c *Client) post(info *resource.Info, desired *unstructured.Unstructured) (*unstructured.Unstructured, error) {
+	return c.identity.resource(info).Create(c.ctx, desired, metav1.CreateOptions{FieldManager: FieldManager, FieldValidation: c.validation()})
+}
+
+func (c *Client) validation() string {
+	if c.AllowUnknownFields {
+		return metav1.FieldValidationIgnore
+	}
+	return metav1.FieldValidationStrict
+}
+
+// needsFallback reports whether a rejected apply may succeed as a create or merge patch: the object does not fit the merge
+// schema (duplicate environment variables), or the merge is invalid (a port beside the one that a user renumbered).
+func (c *Client) needsFallback(err error) bool {
+	switch {
+	case err == nil || isImmutable(err):
+		return false
+	case strings.Contains(err.Error(), "field not declared in schema"):
+		return c.AllowUnknownFields
+	}
+	return apierrors.IsInvalid(err) || apierrors.IsUnsupportedMediaType(err) || apierrors.IsMethodNotSupported(err) ||
+		strings.Contains(err.Error(), "failed to create typed")
+}
+
+// mergePatch updates an object with a three-way JSON merge patch, which replaces lists whole. Unlike taking over another
+// manager's fields and applying again, it changes nothing if the manifest itself is invalid.
+func (c *Client) mergePatch(info *resource.Info, ch change, rejection error) error {
+	original := []byte("{}")
+	for _, previous := range append([]*unstructured.Unstructured{forbiddenFields(rejection)}, ch.previous...) {
+		data, err := json.Marshal(previous.Object)
+		if err != nil {
+			return err
+		}
+		if original, err = jsonpatch.MergePatch(original, data); err != nil {
+			return err
+		}
+	}
+	desired, desiredErr := ch.desired.MarshalJSON()
+	live, liveErr := applicable(ch.live).MarshalJSON()
+	if err := errors.Join(desiredErr, liveErr); err != nil {
+		return err
+	}
+	patch, err := jsonmergepatch.CreateThreeWayJSONMergePatch(original, desired, live)
+	if err != nil {
+		return err
+	}
+	_, err = c.identity.resource(info).Patch(c.ctx, info.Name, types.MergePatchType, patch,
+		metav1.PatchOptions{FieldManager: FieldManager, FieldValidation: c.validation()})
+	return err
+}
+
+// forbiddenFields returns an object with the fields that the server says must be unset, such as the defaulted rollingUpdate
+// of a Deployment that changes to Recreate. The merge patch deletes them unless the manifest declares them.
+func forbiddenFields(rejection error) *unstructured.Unstructured {
+	fields := map[string]any{}
+	for _, cause := range causesOf(rejection) {
+		if !strings.Contains(cause.Field, "[") && mustBeUnset.MatchString(cause.Message) {
+			_ = unstructured.SetNestedField(fields, true, strings.Split(cause.Field, ".")...) // fails only below a field that is set
+		}
+	}
+	return &unstructured.Unstructured{Object: fields}
+}
+
+var mustBeUnset = regexp.MustCompile(`may not be specified when|only allowed for`)
