@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/rancher/fleet/pkg/explain/delivery"
@@ -109,8 +110,11 @@ func clusterName(c delivery.Cluster) string {
 // clusterTroubles tells what agents say, for clusters that have something to say.
 func (t *explainText) clusterTroubles(list []delivery.Cluster) {
 	told, more := 0, 0
+	// Warnings usually repeat on every cluster and must not displace errors.
+	list = slices.Clone(list)
+	slices.SortStableFunc(list, func(a, b delivery.Cluster) int { return min(len(b.WaitsFor), 1) - min(len(a.WaitsFor), 1) })
 	for _, c := range list {
-		if c.LastError == "" && len(c.NonReady)+len(c.Modified) == 0 {
+		if c.LastError == "" && len(c.NonReady)+len(c.Modified)+len(c.Warnings) == 0 {
 			continue
 		}
 		if told++; told > shownClusters {
@@ -120,6 +124,9 @@ func (t *explainText) clusterTroubles(list []delivery.Cluster) {
 		t.line("\n%s", clusterName(c))
 		if c.LastError != "" {
 			t.wrapped("  last error: ", "    ", c.LastError)
+		}
+		for _, w := range c.Warnings {
+			t.wrapped("  warning: ", "    ", w)
 		}
 		for _, n := range c.NonReady {
 			t.wrapped("  not ready: ", "    ", n)

@@ -22,7 +22,7 @@ func Partitions(list []fleet.PartitionStatus) []fleet.PartitionStatus {
 				break
 			}
 			example.ModifiedStatus, example.NonReadyStatus = nil, nil
-			example.Message = printable(example.Message, maxWord)
+			example.Message = shortened(example.Message, maxWord)
 			p.Summary.NonReadyResources = append(p.Summary.NonReadyResources, example)
 		}
 		kept = append(kept, p)

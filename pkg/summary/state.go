@@ -59,7 +59,19 @@ func MessageFor(bd *fleet.BundleDeployment, want string) string {
 			return text
 		}
 	}
+	if text := DriftCorrectionError(bd); text != "" {
+		return shortened(text, maxMessage)
+	}
 	return said(bd, fleet.BundleDeploymentConditionMonitored)
+}
+
+// DriftCorrectionError returns why the agent could not revert drift, or an empty string.
+func DriftCorrectionError(bd *fleet.BundleDeployment) string {
+	ready := conditions.GetCondition(bd.Status.Conditions, fleet.BundleDeploymentConditionReady)
+	if ready == nil || ready.Reason != fleet.BundleDeploymentReasonDriftCorrectionFailed {
+		return ""
+	}
+	return "drift correction failed: " + ready.Message
 }
 
 // Display is a deployment in the words of lists. It follows from the rest of the object alone: whoever writes a status
@@ -91,7 +103,7 @@ func isFalse(bd *fleet.BundleDeployment, kind string) bool {
 
 func said(bd *fleet.BundleDeployment, kind string) string {
 	if condition := conditions.GetCondition(bd.Status.Conditions, kind); condition != nil {
-		return printable(condition.Message, maxMessage)
+		return shortened(condition.Message, maxMessage)
 	}
 	return ""
 }
@@ -103,7 +115,7 @@ func shown(bd *fleet.BundleDeployment, kind string) string {
 	case condition == nil:
 		return ""
 	case condition.Status == corev1.ConditionFalse && condition.Message != "":
-		return "Error: " + printable(condition.Message, maxShown)
+		return "Error: " + shortened(condition.Message, maxShown)
 	default:
 		return printable(string(condition.Status), maxWord)
 	}

@@ -116,7 +116,7 @@ func addExample(s *fleet.BundleSummary, example fleet.NonReadyResource) {
 
 // cut keeps of an example what fits into a summary. Only those that are kept are cut: of a thousand clusters that is a few.
 func cut(example fleet.NonReadyResource) fleet.NonReadyResource {
-	example.Name, example.Message = printable(example.Name, 2*maxName), printable(example.Message, maxMessage)
+	example.Name, example.Message = printable(example.Name, 2*maxName), shortened(example.Message, maxMessage)
 	example.ModifiedStatus, example.NonReadyStatus = modifiedOf(example.ModifiedStatus), nonReadyOf(example.NonReadyStatus)
 	return example
 }

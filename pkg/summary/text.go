@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/registration"
 )
 
@@ -21,6 +22,11 @@ const (
 
 // printable is the beginning of a text of an agent's choice, in one line.
 func printable(text string, limit int) string { return registration.Printable(text, limit) }
+
+// shortened is printable for error messages, whose cause comes last.
+func shortened(text string, limit int) string {
+	return printable(conditions.Shorten(text, limit), limit)
+}
 
 func modifiedOf(list []fleet.ModifiedStatus) []fleet.ModifiedStatus {
 	kept := slices.Clone(list[:min(len(list), maxDetails)])
@@ -45,7 +51,7 @@ func nonReadyOf(list []fleet.NonReadyStatus) []fleet.NonReadyStatus {
 		n.Summary.State = printable(n.Summary.State, maxWord)
 		reasons := slices.Clone(n.Summary.Message[:min(len(n.Summary.Message), maxReasons)])
 		for j := range reasons {
-			reasons[j] = printable(reasons[j], maxDetail)
+			reasons[j] = shortened(reasons[j], maxDetail)
 		}
 		n.Summary.Message = reasons
 	}

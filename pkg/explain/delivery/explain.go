@@ -94,7 +94,7 @@ func (l Look) cluster(t target.Target) Cluster {
 		c.State = summary.State(bd) // what is held back makes it out of sync, and not late
 	}
 	if c.State == fleet.Ready {
-		c.LastError = ""
+		c.LastError, c.Reason = "", ""
 		return c
 	}
 	c.WaitsFor = cmp.Or(p.blocked, waitOf(l.facts.Bundle, t.Cluster, step), l.waitsFor(c, bd))
@@ -131,10 +131,16 @@ func (l Look) waitsFor(c Cluster, bd *fleet.BundleDeployment) string {
 		return silent
 	case len(bd.Spec.DependsOn) > 0 && strings.HasPrefix(c.LastError, dependsMark):
 		return c.LastError
-	case c.State == fleet.ErrApplied:
-		return "somebody who mends what its agent says"
 	case c.State == fleet.WaitApplied:
 		return cmp.Or(summary.MessageFor(bd, c.Version), "its agent, which takes the version up")
+	case c.Reason == fleet.BundleDeploymentReasonQuarantined:
+		return "the end of its quarantine, or a change of the bundle"
+	case c.Reason == fleet.BundleDeploymentReasonRetrying:
+		return "the next attempt: the agent retries with backoff"
+	case c.State == fleet.ErrApplied, c.LastError != "":
+		return "a fix for the last error"
+	case c.State == fleet.Modified && bd.Spec.CorrectDrift != nil && bd.Spec.CorrectDrift.Enabled:
+		return "the next drift correction"
 	case c.State == fleet.NotReady:
 		return "resources that are not ready yet"
 	case c.State == fleet.Modified:
@@ -194,9 +200,10 @@ func (l Look) row(cluster *fleet.Cluster, bd *fleet.BundleDeployment) Cluster {
 	for _, kind := range []string{fleet.BundleDeploymentConditionDeployed, fleet.BundleDeploymentConditionInstalled, fleet.BundleDeploymentConditionMonitored} {
 		condition := conditions.GetCondition(bd.Status.Conditions, kind)
 		if condition != nil && condition.Status == "False" && c.LastError == "" {
-			c.LastError = condition.Message
+			c.LastError, c.Reason = condition.Message, condition.Reason
 		}
 	}
+	c.LastError, c.Warnings = cmp.Or(c.LastError, summary.DriftCorrectionError(bd)), bd.Status.Warnings
 	for _, n := range bd.Status.NonReadyStatus[:min(len(bd.Status.NonReadyStatus), maxListed)] {
 		text := fmt.Sprintf("%s %s: %s", n.Kind, named(n.Namespace, n.Name), n.Summary.State)
 		if len(n.Summary.Message) > 0 {

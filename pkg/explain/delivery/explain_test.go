@@ -27,7 +27,11 @@ func TestExplainTellsOfEachClusterWhatItWaitsFor(t *testing.T) {
 		"failed": {func(_ *Facts, bd *fleet.BundleDeployment) {
 			bd.Status.AppliedDeploymentID = ""
 			says(bd, fleet.BundleDeploymentConditionDeployed, "no such kind")
-		}, "ErrApplied", StepReleased, "somebody who mends"},
+		}, "ErrApplied", StepReleased, "a fix for the last error"},
+		"not installed": {func(_ *Facts, bd *fleet.BundleDeployment) {
+			bd.Status.Ready = false
+			says(bd, fleet.BundleDeploymentConditionInstalled, "not installed: field is immutable")
+		}, "NotReady", StepApplied, "a fix for the last error"},
 		"not ready": {func(_ *Facts, bd *fleet.BundleDeployment) { bd.Status.Ready = false }, "NotReady", StepApplied, "resources that are not ready"},
 		"modified":  {func(_ *Facts, bd *fleet.BundleDeployment) { bd.Status.NonModified = false }, "Modified", StepApplied, "takes back"},
 		"silent": {func(f *Facts, bd *fleet.BundleDeployment) {

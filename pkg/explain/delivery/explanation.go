@@ -70,6 +70,10 @@ type Cluster struct {
 	WaitsFor string `json:"waitsFor,omitempty"`
 	// LastError is what the agent said last.
 	LastError string `json:"lastError,omitempty"`
+	// Reason is the reason of the condition that LastError comes from, such as Retrying or Quarantined.
+	Reason string `json:"reason,omitempty"`
+	// Warnings name what the agent skipped. A Ready cluster can have them.
+	Warnings []string `json:"warnings,omitempty"`
 	// NonReady and Modified are resources on the cluster, at most ten of each.
 	NonReady []string `json:"nonReady,omitempty"`
 	Modified []string `json:"modified,omitempty"`
