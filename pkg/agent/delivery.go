@@ -19,6 +19,7 @@ import (
 	"github.com/rancher/fleet/pkg/agent/gc"
 	"github.com/rancher/fleet/pkg/agent/hub"
 	"github.com/rancher/fleet/pkg/agent/metrics"
+	"github.com/rancher/fleet/pkg/agent/quarantine"
 	"github.com/rancher/fleet/pkg/agent/upgrade"
 	"github.com/rancher/fleet/pkg/config"
 	"github.com/rancher/fleet/pkg/helmdeployer"
@@ -61,7 +62,8 @@ func startDelivery(ctx context.Context, cfg *rest.Config, client kubernetes.Inte
 	woken := make(chan struct{}, 1)
 	d.reconciler = bundledeployment.New(bundledeployment.Config{
 		Deployer: deployer, Monitor: d.watches, Local: bundledeployment.NewLocal(cfg, client, o.Namespace),
-		Workers: o.Workers, Clock: o.Clock, Metrics: counted,
+		Quarantine: quarantine.Start(ctx, cfg.Host+" "+o.Namespace+" "+o.Version, client.CoreV1().Pods(o.Namespace), o.PodName, o.Clock),
+		Workers:    o.Workers, Clock: o.Clock, Metrics: counted,
 		Wanted: report.Want, TakenBack: report.IsTakenBack,
 		Synced: func() { wake(woken) },
 		Told:   func() { wake(d.told) },
@@ -106,6 +108,7 @@ func (d *delivery) run(ctx context.Context) {
 	all.Go(func() { gc.Run(ctx, d.garbage) })
 	all.Wait()
 	d.watches.Wait()
+	d.reconciler.Quarantine.Stop()
 }
 
 // attach works with a session until the context ends.

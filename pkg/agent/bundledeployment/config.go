@@ -15,6 +15,7 @@ import (
 	"github.com/rancher/fleet/pkg/agent/drift"
 	"github.com/rancher/fleet/pkg/agent/metrics"
 	"github.com/rancher/fleet/pkg/agent/pace"
+	"github.com/rancher/fleet/pkg/agent/quarantine"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/helmdeployer"
 )
@@ -24,6 +25,8 @@ type Config struct {
 	Deployer Deployer
 	Monitor  Monitor
 	Local    Local
+	// Quarantine holds back bundles that crash the agent. It may be nil.
+	Quarantine *quarantine.Tracker
 	// Workers is how many BundleDeployments are handled at once, besides those whose call of the deployer only waits.
 	Workers int
 	// Synced is called when all BundleDeployments of a session are known, and again after each interruption. It must not
@@ -57,6 +60,13 @@ type Deployer interface {
 	Uninstall(ctx context.Context, bundleID string) error
 	Forget(ctx context.Context, bundleID string) error
 }
+
+// driftCorrector corrects only what drifted. It is separate from Deployer so that existing implementations still compile.
+type driftCorrector interface {
+	CorrectDrifted(ctx context.Context, releaseID string, owner helmdeployer.Owner, how fleet.CorrectDrift, drift helmdeployer.Drift) (helmdeployer.Release, error)
+}
+
+var _ driftCorrector = (*helmdeployer.Deployer)(nil)
 
 // Monitor compares what was deployed with what is there, and watches it from then on: Reconciler.Drifted is to be called
 // when the comparison may come to something else.
@@ -102,6 +112,8 @@ type Session struct {
 type Pace struct {
 	// RetryFirst and RetryMax bound the pause after a failure, which doubles.
 	RetryFirst, RetryMax time.Duration
+	// DisruptiveFirst and DisruptiveMax limit the delay after a failed hook or an atomic rollback, which quadruples.
+	DisruptiveFirst, DisruptiveMax time.Duration
 	// AmendFirst and AmendMax bound the pause between two times that one release is put right. It doubles, and is the
 	// first again when the release has been as it should for AmendQuiet.
 	AmendFirst, AmendMax, AmendQuiet time.Duration
@@ -124,6 +136,7 @@ type Pace struct {
 func (p Pace) withDefaults() Pace {
 	for value, standard := range map[*time.Duration]time.Duration{
 		&p.RetryFirst: 100 * time.Millisecond, &p.RetryMax: 5 * time.Minute,
+		&p.DisruptiveFirst: 15 * time.Second, &p.DisruptiveMax: time.Hour,
 		&p.AmendFirst: time.Second, &p.AmendMax: 5 * time.Minute, &p.AmendQuiet: 10 * time.Minute,
 		&p.Unwatched: time.Minute, &p.Forbidden: 2 * time.Minute,
 		&p.SecondLook: time.Second,

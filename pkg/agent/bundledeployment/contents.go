@@ -3,6 +3,7 @@ package bundledeployment
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -65,7 +66,15 @@ func (p *pass) chartAccess(ctx context.Context) (helmdeployer.ChartAccess, error
 	if ca := secret.Data[keyCACerts]; len(ca) > 0 {
 		access.CABundle = ca
 	}
+	access.PlainHTTP = isEnabled(secret.Data["basicHTTP"])
+	access.InsecureSkipTLSVerify = access.InsecureSkipTLSVerify || isEnabled(secret.Data["insecureSkipVerify"])
 	return access, nil
+}
+
+// isEnabled reads a boolean key of a Secret. Anything else keeps the secure default.
+func isEnabled(value []byte) bool {
+	enabled, err := strconv.ParseBool(strings.TrimSpace(string(value)))
+	return err == nil && enabled
 }
 
 // keyCACerts is the key of such a Secret under which certificates are.

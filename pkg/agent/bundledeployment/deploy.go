@@ -2,7 +2,6 @@ package bundledeployment
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -18,82 +17,75 @@ import (
 
 // deploy installs or upgrades the release.
 func (p *pass) deploy(ctx context.Context) error {
+	var last failure
+	p.memory.about(p.bd.Name, func(n *note) { last = n.failure })
+	if last.blocks(p.inputs(), p.Clock.Now()) {
+		return p.reportFailure(last)
+	}
 	if err := p.mayBegin(p.bd.Spec.Options); err != nil {
 		return err
 	}
-	options, err := p.options(ctx)
+	job, err := p.job(ctx)
 	if err != nil {
 		return err
-	}
-	access, err := p.chartAccess(ctx)
-	if err != nil {
-		return err
-	}
-	files, err := p.files(ctx)
-	if err != nil {
-		return err
-	}
-	origin, err := p.session.Origin(ctx, p.session.Namespace)
-	if err != nil {
-		return err
-	}
-	job := helmdeployer.Job{
-		Origin: origin,
-		Name:   p.bd.Name, ManifestID: manifestOf(p.bd.Spec.DeploymentID), Commit: p.bd.Labels[fleet.CommitLabel],
-		Files: files, Chart: access, Options: options, Release: p.status.Release,
-		Agent: isAgent(p.bd, p.session),
 	}
 	p.memory.about(p.bd.Name, func(n *note) { n.due = false })
 	began := p.Clock.Now()
 	var release helmdeployer.Release
-	err = p.guard(ctx, stuckAfter(options, p.Pace), func(ctx context.Context) (err error) {
-		release, err = p.Deployer.Deploy(ctx, job)
-		return err
+	err = p.guard(ctx, stuckAfter(job.Options, p.Pace), func(ctx context.Context) error {
+		return p.withHandover(ctx, p.session, job.Name, func(ctx context.Context) (err error) {
+			release, err = p.Deployer.Deploy(ctx, job)
+			return err
+		})
 	})
 	return p.deployEnded(release, err, p.Clock.Since(began))
 }
 
-// deployEnded says in the status how a deployment ended.
-func (p *pass) deployEnded(release helmdeployer.Release, err error, took time.Duration) error {
-	now := p.Clock.Now()
-	var forbidden *helmdeployer.NamespaceForbidden
-	switch {
-	case err == nil:
-		p.Metrics.Deployed(metrics.DeployDone, took)
-		p.log.WithField("release", release.ID).Info("Deployed")
-		deployed(&p.status, p.bd.Spec.DeploymentID, release.ID, now)
-		p.release, p.deployed = &release, true
-		p.memory.about(p.bd.Name, func(n *note) { n.resumed = true })
-		p.contents.drop(manifestOf(p.bd.Spec.DeploymentID))
-		return nil
-	case errors.As(err, &forbidden):
-		p.Metrics.Deployed(metrics.DeployFinal, took)
-		notInstalled(&p.status, p.bd.Spec.DeploymentID, release.ID, err.Error(), now)
-		p.memory.about(p.bd.Name, func(n *note) { n.retryAt = now.Add(p.Pace.Forbidden) })
-		p.again(p.bd.Name, p.Pace.Forbidden)
-		return nil
-	case helmdeployer.IsFinal(err):
-		p.Metrics.Deployed(metrics.DeployFinal, took)
-		p.log.Warnf("Not installed: %v", err)
-		notInstalled(&p.status, p.bd.Spec.DeploymentID, "", err.Error(), now)
-		p.release = nil
-		return nil
+// job fetches from the hub what a deployment needs.
+func (p *pass) job(ctx context.Context) (helmdeployer.Job, error) {
+	options, err := p.options(ctx)
+	if err != nil {
+		return helmdeployer.Job{}, err
 	}
-	p.Metrics.Deployed(metrics.DeployFailed, took)
-	p.memory.about(p.bd.Name, func(n *note) { n.due = true })
-	if release.ID != "" { // it was applied, and something after that failed
-		p.status.Release, p.release = release.ID, &release
+	access, err := p.chartAccess(ctx)
+	if err != nil {
+		return helmdeployer.Job{}, err
 	}
-	return err
+	files, err := p.files(ctx)
+	if err != nil {
+		return helmdeployer.Job{}, err
+	}
+	origin, err := p.session.Origin(ctx, p.session.Namespace)
+	if err != nil {
+		return helmdeployer.Job{}, err
+	}
+	return helmdeployer.Job{
+		Origin: origin,
+		Name:   p.bd.Name, ManifestID: manifestOf(p.bd.Spec.DeploymentID), Commit: p.bd.Labels[fleet.CommitLabel],
+		Files: files, Chart: access, Options: options, Release: p.status.Release,
+		Agent: isAgent(p.bd, p.session),
+	}, nil
 }
 
-// isRetried says whether a namespace that could not be changed is due for another try.
-func (p *pass) isRetried() (due bool) {
-	if p.status.Release == "" || !isFalse(p.status, fleet.BundleDeploymentConditionInstalled) {
-		return false
+// deployEnded says in the status how a deployment ended.
+func (p *pass) deployEnded(release helmdeployer.Release, err error, took time.Duration) error {
+	if release.ID != "" { // with an error, it was applied and a later step failed
+		p.status.Release, p.release = release.ID, &release
+		p.status.Warnings = limitWarnings(release.Warnings)
 	}
-	p.memory.about(p.bd.Name, func(n *note) { due = !p.Clock.Now().Before(n.retryAt) })
-	return due
+	if err != nil {
+		return p.deployFailed(err, took)
+	}
+	p.Metrics.Deployed(metrics.DeployDone, took)
+	p.log.WithField("release", release.ID).Info("Deployed")
+	for _, warning := range release.Warnings {
+		p.log.Warn(warning)
+	}
+	deployed(&p.status, p.bd.Spec.DeploymentID, release.ID, p.Clock.Now())
+	p.status.ValuesFromHash, p.deployed = p.valuesFromHash, true
+	p.memory.about(p.bd.Name, func(n *note) { n.resumed, n.failure = true, failure{} })
+	p.contents.drop(manifestOf(p.bd.Spec.DeploymentID))
+	return nil
 }
 
 // stuckAfter is when a call of the deployer certainly hangs: it waits for hooks as well as for the release, and may take

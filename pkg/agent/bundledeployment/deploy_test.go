@@ -213,14 +213,14 @@ func TestWhatEndsWithTheAgentIsNotTold(t *testing.T) {
 	assert.Empty(t, conditionOf(w.get("app").Status, "Deployed"))
 }
 
-func TestAConflictIsNotTold(t *testing.T) {
+func TestAConflictIsReportedOnlyIfItPersists(t *testing.T) {
 	w := newWorld(t)
 	w.deployer.fails["app"] = apierrors.NewConflict(schema.GroupResource{Resource: "configmaps"}, "x", errors.New("changed"))
 	w.run()
 	w.attach(token)
 	w.put("app")
-	w.eventually("it is tried again", func() bool { return len(w.deployer.jobsOf("app")) > 3 })
-	assert.Empty(t, w.patches())
+	w.eventually("it is reported", func() bool { return len(w.patches()) > 0 })
+	assert.Greater(t, len(w.deployer.jobsOf("app")), patience)
 }
 
 func TestANamespaceThatCannotBeChangedIsToldAndTriedAgain(t *testing.T) {
@@ -240,12 +240,12 @@ func TestANamespaceThatCannotBeChangedIsToldAndTriedAgain(t *testing.T) {
 	assert.Equal(t, "True ", conditionOf(w.get("app").Status, "Installed"))
 }
 
-func TestARefusalIsToldAndNotTriedAgain(t *testing.T) {
+func TestNotInstalledStatus(t *testing.T) {
 	var status fleet.BundleDeploymentStatus
 	now := time.Unix(1000, 0)
 	deployed(&status, "one", "default/app:1", now)
 	observed(&status, drift.Result{Ready: true, NonModified: true}, now)
-	notInstalled(&status, "two", "", "timed out waiting for the condition", now)
+	notInstalled(&status, "two", "", "", "timed out waiting for the condition", now)
 	assert.Equal(t, "two", status.AppliedDeploymentID)
 	assert.Empty(t, status.Release)
 	assert.False(t, status.Ready)

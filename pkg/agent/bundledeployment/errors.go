@@ -37,7 +37,7 @@ func (e *notTakenOn) Error() string { return e.reason }
 // under way, and the next one takes it up.
 func isQuiet(err error, failures int) bool {
 	var provided *fromHub
-	return apierrors.IsConflict(err) || errors.Is(err, context.Canceled) || errors.As(err, &provided) && failures < patience
+	return errors.Is(err, context.Canceled) || (apierrors.IsConflict(err) || errors.As(err, &provided)) && failures < patience
 }
 
 // isSettled says whether an error is not tried again: something else brings the BundleDeployment back.

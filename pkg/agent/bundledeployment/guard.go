@@ -8,7 +8,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/rancher/fleet/pkg/registration"
+	"github.com/rancher/fleet/pkg/safetext"
 )
 
 // guard makes a call of the deployer that ends: by itself, when it takes longer than limit, or a moment after the agent
@@ -62,7 +62,7 @@ const maxPanic = 200
 func safely(ctx context.Context, name string, call func(ctx context.Context) error) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			said := registration.Printable(fmt.Sprint(r), maxPanic)
+			said := safetext.Printable(fmt.Sprint(r), maxPanic)
 			logrus.WithField("bundledeployment", name).Errorf("panic: %s\n%s", said, debug.Stack())
 			err = fmt.Errorf("bundle %s: a call of Helm ended in a panic, which is a fault of it or of this agent: %s", name, said)
 		}

@@ -21,7 +21,7 @@ import (
 	"github.com/rancher/fleet/pkg/agent/internal/apitest"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/content"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 )
 
 const (
@@ -100,9 +100,9 @@ func (w *world) run() {
 
 // attach begins a session with a token, and returns what ends it.
 func (w *world) attach(token string) (end func()) {
-	kubeconfig, err := kube.BuildKubeconfig(w.hub.URL(), w.hub.CA(), token, clusterNamespace)
+	kubeconfig, err := clientconfig.BuildKubeconfig(w.hub.URL(), w.hub.CA(), token, clusterNamespace)
 	require.NoError(w.t, err)
-	client, err := hub.Dial(kubeconfig, kube.TLSStrict, "fleet-agent/test")
+	client, err := hub.Dial(kubeconfig, clientconfig.TLSStrict, "fleet-agent/test")
 	require.NoError(w.t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})

@@ -9,7 +9,7 @@ import (
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/helmdeployer"
 	"github.com/rancher/fleet/pkg/names"
-	"github.com/rancher/fleet/pkg/registration"
+	"github.com/rancher/fleet/pkg/safetext"
 )
 
 const (
@@ -47,7 +47,7 @@ func (r *Reconciler) bundles(ctx context.Context) *fleet.AgentBundles {
 	said := &fleet.AgentBundles{Count: len(wanted) + len(gone)}
 	for _, name := range slices.Sorted(maps.Keys(gone)) {
 		if len(said.Removing) < maxRemoving {
-			said.Removing = append(said.Removing, registration.Printable(name, maxBundleName))
+			said.Removing = append(said.Removing, safetext.Printable(name, maxBundleName))
 		}
 	}
 	return said

@@ -41,8 +41,10 @@ type note struct {
 	// busy is since when a call of the deployer is under way that was given up waiting for, zero if none is.
 	busy time.Time
 
-	// retryAt is when a namespace that could not be changed is tried again, zero for at once.
-	retryAt time.Time
+	// failure is the last deployment, if it failed.
+	failure failure
+	// correctionErr is why the last drift correction failed.
+	correctionErr error
 	// first is a release that has no revision before it, although its number says so.
 	first string
 

@@ -28,9 +28,11 @@ func (p *pass) oversee(ctx context.Context) error {
 		return err
 	}
 	if !found.NonModified {
-		if err := p.amend(ctx, found); err != nil {
-			return err
-		}
+		err = p.amend(ctx, found)
+	}
+	p.reportCorrection()
+	if err != nil {
+		return err
 	}
 	if p.release != nil && isMonitored(p.bd.Spec, p.status) {
 		generation := p.bd.Spec.Options.ForceSyncGeneration
@@ -144,7 +146,7 @@ func (p *pass) amend(ctx context.Context, found drift.Result) error {
 	if how == deployAgain {
 		err = p.failed(p.deploy(ctx))
 	} else {
-		err = p.correct(ctx)
+		err = p.correct(ctx, found)
 	}
 	if err != nil || p.release == nil || !isMonitored(p.bd.Spec, p.status) {
 		return err
@@ -180,13 +182,14 @@ func namesOf(modified []fleet.ModifiedStatus) []string {
 
 // correct applies what is deployed once more. By a record that somebody else wrote nothing is done: the bundle itself is
 // deployed again.
-func (p *pass) correct(ctx context.Context) error {
+func (p *pass) correct(ctx context.Context, found drift.Result) error {
 	var release helmdeployer.Release
 	err := p.guard(ctx, stuckAfter(p.bd.Spec.Options, p.Pace), func(ctx context.Context) (err error) {
-		release, err = p.Deployer.Correct(ctx, p.release.ID, p.owner(), *p.bd.Spec.CorrectDrift)
+		release, err = p.correctDrifted(ctx, found)
 		return err
 	})
 	p.Metrics.Corrected(err == nil)
+	p.memory.about(p.bd.Name, func(n *note) { n.correctionErr = nil })
 	switch {
 	case err == nil:
 		p.release, p.status.Release = &release, release.ID
@@ -198,6 +201,27 @@ func (p *pass) correct(ctx context.Context) error {
 	case errors.Is(err, helmdeployer.ErrNoRelease):
 		return err // the next pass finds it missing, and deploys
 	}
-	set(&p.status, fleet.BundleDeploymentConditionReady, false, err.Error(), p.Clock.Now())
+	p.memory.about(p.bd.Name, func(n *note) { n.correctionErr = err })
 	return fmt.Errorf("correcting release %s: %w", p.release.ID, err)
+}
+
+func (p *pass) correctDrifted(ctx context.Context, found drift.Result) (helmdeployer.Release, error) {
+	if d, ok := p.Deployer.(driftCorrector); ok {
+		return d.CorrectDrifted(ctx, p.release.ID, p.owner(), *p.bd.Spec.CorrectDrift, found.Correction)
+	}
+	return p.Deployer.Correct(ctx, p.release.ID, p.owner(), *p.bd.Spec.CorrectDrift)
+}
+
+// reportCorrection keeps a failed drift correction in the status between attempts, until the drift is gone.
+func (p *pass) reportCorrection() {
+	var err error
+	p.memory.about(p.bd.Name, func(n *note) {
+		if p.status.NonModified || p.deployed {
+			n.correctionErr = nil
+		}
+		err = n.correctionErr
+	})
+	if err != nil {
+		setFailed(&p.status, fleet.BundleDeploymentConditionReady, fleet.BundleDeploymentReasonDriftCorrectionFailed, err.Error(), p.Clock.Now())
+	}
 }

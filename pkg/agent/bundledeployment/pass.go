@@ -25,6 +25,8 @@ type pass struct {
 	release  *helmdeployer.Release
 	deployed bool
 	failures int
+	// valuesFromHash is the hash of the helm.valuesFrom sources; empty if there are none or they are unreadable.
+	valuesFromHash string
 }
 
 // run does what is due, in this order: load what is deployed, deploy, judge, put right, report, and last of all remove what
@@ -91,11 +93,17 @@ func (p *pass) owner() helmdeployer.Owner {
 
 // bringUp deploys where that is due. What went wrong is in the status then, as far as it belongs there.
 func (p *pass) bringUp(ctx context.Context, missing bool) error {
-	due := missing || p.isDue()
 	var err error
-	if due || p.copiesAreDue() {
+	prepared := missing || p.isDue() || p.copiesAreDue()
+	if prepared {
 		err = p.prepare(ctx)
-		due = due || p.isDue()
+	}
+	if err == nil {
+		p.observeValuesFrom(ctx) // after prepare, which may copy the sources from the hub
+	}
+	due := missing || p.isDue() || p.valuesFromChanged()
+	if due && !prepared {
+		err = p.allowed(ctx)
 	}
 	if err == nil && due {
 		err = p.dependenciesMet()
@@ -119,7 +127,8 @@ func (p *pass) bringUp(ctx context.Context, missing bool) error {
 // isDue says whether what is deployed is not what is asked for.
 func (p *pass) isDue() (due bool) {
 	p.memory.about(p.bd.Name, func(n *note) { due = n.due })
-	return due || p.bd.Spec.DeploymentID != p.status.AppliedDeploymentID || p.copiesAreNew() || p.isRetried()
+	return due || p.bd.Spec.DeploymentID != p.status.AppliedDeploymentID || p.copiesAreNew() ||
+		isFalse(p.status, fleet.BundleDeploymentConditionInstalled)
 }
 
 // prepare does what comes before a deployment. What is copied is looked at without one, too.
@@ -156,6 +165,12 @@ func (p *pass) dependenciesMet() error {
 func (p *pass) failed(err error) error {
 	if err == nil {
 		return nil
+	}
+	if reported, ok := errors.AsType[*deployError](err); ok {
+		if reported.class != temporary {
+			return nil
+		}
+		return err
 	}
 	if !isQuiet(err, p.failures) {
 		notDeployed(&p.status, err.Error(), p.Clock.Now())

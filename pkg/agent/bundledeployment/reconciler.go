@@ -26,6 +26,8 @@ type Reconciler struct {
 	owners   *owners
 	lent     *lent
 
+	valuesWatches *valuesWatches
+
 	mu      sync.Mutex
 	current *attached
 	// said is what was last said of the bundles on the cluster.
@@ -46,11 +48,15 @@ func New(c Config) *Reconciler {
 	}
 	r := &Reconciler{Config: c, memory: newMemory(), waiting: newWaiting(), contents: newContents(), owners: newOwners(), lent: newLent(c.Workers)}
 	r.queue = kube.NewQueue("bundledeployments", c.Workers, c.Pace.RetryFirst, c.Pace.RetryMax, r.reconcile)
+	r.valuesWatches = newValuesWatches(c.Local, r.queue.Add)
 	return r
 }
 
 // Run works until the context ends and what is under way has ended too. Without a session nothing is done.
-func (r *Reconciler) Run(ctx context.Context) { r.queue.Run(ctx) }
+func (r *Reconciler) Run(ctx context.Context) {
+	r.queue.Run(ctx)
+	r.valuesWatches.running.Wait()
+}
 
 // Drifted says that what was deployed has changed. It does not block; who calls it sees to it that this is not too often.
 // One that has just failed comes back after its pause in any case, which changes on the cluster must not cut short.
@@ -114,6 +120,7 @@ func (r *Reconciler) reconcile(ctx context.Context, name string) error {
 	log := logrus.WithField("bundleDeployment", session.Namespace+"/"+name)
 	bd := session.get(name)
 	if bd == nil {
+		r.valuesWatches.set(ctx, name, nil)
 		return r.counted(name, r.remove(ctx, session, name, log))
 	}
 	known := r.memory.alive(bd)
@@ -124,7 +131,7 @@ func (r *Reconciler) reconcile(ctx context.Context, name string) error {
 		return nil
 	}
 	p := &pass{Reconciler: r, session: session, bd: bd, known: known, status: *known.DeepCopy(), log: log}
-	return r.counted(name, p.run(ctx))
+	return r.counted(name, p.runUnlessQuarantined(ctx))
 }
 
 // counted notes how often in a row something failed, and tells the supervisor of a credential that is refused.

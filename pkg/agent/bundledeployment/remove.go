@@ -45,6 +45,13 @@ func (r *Reconciler) remove(ctx context.Context, session *attached, name string,
 		return nil
 	}
 	r.Monitor.Forget(name)
+	done, hold := r.Quarantine.Begin(name, uninstallVersion)
+	if hold != nil {
+		log.Warnf("Not uninstalled yet: %s", hold.Message)
+		r.again(name, hold.RetryAfter)
+		return nil
+	}
+	defer done()
 	r.removing(session)
 	if err := r.takeAway(ctx, session, name, deciding, log); err != nil {
 		r.Metrics.Removed(metrics.RemoveFailed)
@@ -155,7 +162,9 @@ func (r *Reconciler) takeAway(ctx context.Context, session *attached, name strin
 		if agent || !slices.ContainsFunc(releases, goes) {
 			result, call, what = metrics.RemoveForgotten, r.Deployer.Forget, "Forgotten, its resources stay"
 		}
-		err := r.guarded(ctx, name, r.Pace.Stuck, func(ctx context.Context) error { return call(ctx, name) })
+		err := r.guarded(ctx, name, r.Pace.Stuck, func(ctx context.Context) error {
+			return r.withHandover(ctx, session, name, func(ctx context.Context) error { return call(ctx, name) })
+		})
 		switch {
 		case errors.Is(err, helmdeployer.ErrUnproven): // it may be anybody's, and its record anybody's work
 			log.Warnf("Not all is removed: %v", err)

@@ -10,12 +10,14 @@ import (
 
 	"github.com/rancher/fleet/pkg/agent/hub"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/summary"
 )
 
 // report writes what has changed of the status, as one patch, and nothing where nothing has.
 func (p *pass) report(ctx context.Context) error {
 	p.memory.keep(p.bd.Name, nil)
+	keepTimestamps(p.known, &p.status)
 	if sameReport(p.known, &p.status) {
 		return nil
 	}
@@ -43,6 +45,16 @@ func (p *pass) report(ctx context.Context) error {
 		}
 	}
 	return fmt.Errorf("status of %s/%s: %w", p.bd.Namespace, p.bd.Name, err)
+}
+
+// keepTimestamps restores conditions that changed and changed back within one reconcile, so that they cause no write.
+func keepTimestamps(before, after *fleet.BundleDeploymentStatus) {
+	for i, c := range after.Conditions {
+		old := conditions.GetCondition(before.Conditions, c.Type)
+		if old != nil && old.Status == c.Status && old.Reason == c.Reason && old.Message == c.Message {
+			after.Conditions[i] = *old
+		}
+	}
 }
 
 // sameReport compares what the agent says in two statuses. What is shown follows from it, and the hub writes that too.

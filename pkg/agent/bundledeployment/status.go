@@ -1,6 +1,7 @@
 package bundledeployment
 
 import (
+	"fmt"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -15,7 +16,30 @@ func set(status *fleet.BundleDeploymentStatus, condition string, holds bool, mes
 	if !holds {
 		value = corev1.ConditionFalse
 	}
-	conditions.SetCondition(&status.Conditions, condition, value, "", message, now)
+	conditions.SetCondition(&status.Conditions, condition, value, "", shorten(message), now)
+}
+
+func setFailed(status *fleet.BundleDeploymentStatus, condition, reason, message string, now time.Time) {
+	conditions.SetCondition(&status.Conditions, condition, corev1.ConditionFalse, reason, shorten(message), now)
+}
+
+// shorten fits a message into a condition without losing the cause.
+func shorten(message string) string {
+	return conditions.Shorten(message, conditions.MaxMessage)
+}
+
+// maxWarnings is how many warnings of a deployment the status lists.
+const maxWarnings = 20
+
+func limitWarnings(all []string) []string {
+	var kept []string
+	for i, warning := range all {
+		if i == maxWarnings {
+			return append(kept, fmt.Sprintf("%d more warnings are in the agent's log", len(all)-i))
+		}
+		kept = append(kept, shorten(warning))
+	}
+	return kept
 }
 
 func isFalse(status fleet.BundleDeploymentStatus, condition string) bool {
@@ -35,14 +59,13 @@ func deployed(status *fleet.BundleDeploymentStatus, deploymentID, release string
 	set(status, fleet.BundleDeploymentConditionInstalled, true, "", now)
 }
 
-// notInstalled says that a version was taken on and cannot be installed, which trying again does not change. release is
-// what there is of it.
-func notInstalled(status *fleet.BundleDeploymentStatus, deploymentID, release, message string, now time.Time) {
+// notInstalled reports that a version was attempted and is not installed. release is what exists of it.
+func notInstalled(status *fleet.BundleDeploymentStatus, deploymentID, release, reason, message string, now time.Time) {
 	status.AppliedDeploymentID, status.Release = deploymentID, release
 	status.Ready, status.NonModified = false, true
 	set(status, fleet.BundleDeploymentConditionDeployed, true, "", now)
-	set(status, fleet.BundleDeploymentConditionInstalled, false, "not installed: "+message, now)
-	set(status, fleet.BundleDeploymentConditionReady, false, "not ready: "+message, now)
+	setFailed(status, fleet.BundleDeploymentConditionInstalled, reason, "not installed: "+message, now)
+	setFailed(status, fleet.BundleDeploymentConditionReady, reason, "not ready: "+message, now)
 }
 
 // observed takes over what the objects are like.
