@@ -48,6 +48,10 @@ func TestALargeBundleArrivesWhole(t *testing.T) {
 func TestABundleBeyondHelmsRecordIsRefusedWithAReason(t *testing.T) {
 	b := theBed(t)
 	bundle, values := noisy(1_400_000)
+	for i, r := range bundle.Spec.Resources { // unlike the manifest, hooks must fit into the release Secret
+		bundle.Spec.Resources[i].Content = strings.Replace(r.Content, "metadata: {", "metadata: {annotations: {helm.sh/hook: pre-install}, ", 1)
+	}
+	bundle.Spec.Resources = append(bundle.Spec.Resources, configMap("small", "x"))
 	b.create(t, bundle)
 	seen := b.awaitBundle(t, bundle.Name, "says what is too large", saysTooLarge)
 	require.Contains(t, stage.Condition(seen.Status.Conditions, "Ready").Message, "the record of the release takes")

@@ -80,7 +80,9 @@ func values(document []byte) (count int) {
 
 // encode packs a release as Helm does. The templates and files of its chart are left out: nothing that is done with a
 // record needs them, and they would be most of it.
-func encode(r *release.Release) ([]byte, error) {
+func encode(r *release.Release) ([]byte, error) { return encodeUpTo(r, maxRecord) }
+
+func encodeUpTo(r *release.Release, limit int) ([]byte, error) {
 	slim := *r
 	if r.Chart != nil {
 		slim.Chart = &chart.Chart{Metadata: r.Chart.Metadata, Lock: r.Chart.Lock, Values: r.Chart.Values}
@@ -111,8 +113,8 @@ func encode(r *release.Release) ([]byte, error) {
 	}
 	encoded := make([]byte, base64.StdEncoding.EncodedLen(packed.Len()))
 	base64.StdEncoding.Encode(encoded, packed.Bytes())
-	if len(encoded) > maxRecord {
-		return nil, &TooLargeError{Size: len(encoded), Limit: maxRecord}
+	if len(encoded) > limit {
+		return nil, &TooLargeError{Size: len(encoded), Limit: limit}
 	}
 	return encoded, nil
 }

@@ -73,6 +73,9 @@ func Read(ctx context.Context, client typedcore.SecretsGetter, id ID) (*release.
 	if err != nil {
 		return nil, fmt.Errorf("release %s: %w: %w", id, ErrUnreadable, err)
 	}
+	if _, err := joinParts(ctx, client.Secrets(id.Namespace), id.Key(), found); err != nil {
+		return nil, fmt.Errorf("release %s: %w", id, err)
+	}
 	found.Labels = foreign(secret.Labels)
 	return found, nil
 }

@@ -66,6 +66,7 @@ type record struct {
 	release *release.Release
 	labels  map[string]string
 	version string
+	split   splitManifest
 }
 
 // Open reads the records of a release. The context is for this operation.
@@ -95,11 +96,15 @@ func (r *Records) add(secret *corev1.Secret) error {
 	if err != nil {
 		return fmt.Errorf("secret %s cannot be read, and has to be removed by hand: %w", secret.Name, err)
 	}
-	if r.size += size; r.size > maxHistory {
+	split, err := joinParts(r.ctx, r.secrets, secret.Name, decoded)
+	if err != nil {
+		return fmt.Errorf("release %s: %w", r.name, err)
+	}
+	if r.size += size + len(split.manifest); r.size > maxHistory {
 		return fmt.Errorf("the records of release %s are larger than %d bytes together: remove those that are not Helm's, or lower helm.maxHistory", r.name, maxHistory)
 	}
 	decoded.Labels = foreign(secret.Labels)
-	r.byKey[secret.Name] = &record{release: decoded, labels: secret.Labels, version: secret.ResourceVersion}
+	r.byKey[secret.Name] = &record{release: decoded, labels: secret.Labels, version: secret.ResourceVersion, split: split}
 	return nil
 }
 
@@ -170,23 +175,24 @@ func (r *Records) Create(key string, rel *release.Release) error {
 		return r.lost
 	}
 	r.seal(rel)
-	secret, err := r.secret(key, rel, createdLabel)
+	data, split, parts, err := r.encodeParts(key, rel)
 	if err != nil {
 		return err
 	}
+	secret := r.secret(key, rel, data, createdLabel)
 	if r.BeforeCreate != nil {
 		if err := r.BeforeCreate(); err != nil {
 			return err
 		}
 	}
-	created, err := r.secrets.Create(r.ctx, secret, metav1.CreateOptions{})
+	created, err := r.writeWithParts(parts, func() (*corev1.Secret, error) { return r.secrets.Create(r.ctx, secret, metav1.CreateOptions{}) })
 	if apierrors.IsAlreadyExists(err) {
 		return r.lose(fmt.Errorf("creating %s: %w", key, ErrTaken))
 	}
 	if err != nil {
 		return fmt.Errorf("creating %s: %w", key, err)
 	}
-	r.byKey[key] = &record{release: rel, labels: secret.Labels, version: created.ResourceVersion}
+	r.byKey[key] = &record{release: rel, labels: secret.Labels, version: created.ResourceVersion, split: split}
 	if r.Created != nil {
 		r.Created(rel)
 	}
@@ -215,19 +221,20 @@ func (r *Records) Update(key string, rel *release.Release) error {
 	if !ok {
 		return driver.ErrReleaseNotFound
 	}
-	secret, err := r.secret(key, rel, modifiedLabel)
+	data, split, parts, err := r.encodeParts(key, rel)
 	if err != nil {
 		return err
 	}
+	secret := r.secret(key, rel, data, modifiedLabel)
 	secret.ResourceVersion = known.version
-	updated, err := r.secrets.Update(r.ctx, secret, metav1.UpdateOptions{})
+	updated, err := r.writeWithParts(parts, func() (*corev1.Secret, error) { return r.secrets.Update(r.ctx, secret, metav1.UpdateOptions{}) })
 	if apierrors.IsConflict(err) || apierrors.IsNotFound(err) {
 		return r.lose(fmt.Errorf("changing %s: %w", key, ErrTaken))
 	}
 	if err != nil {
 		return fmt.Errorf("changing %s: %w", key, err)
 	}
-	r.byKey[key] = &record{release: rel, labels: secret.Labels, version: updated.ResourceVersion}
+	r.byKey[key] = &record{release: rel, labels: secret.Labels, version: updated.ResourceVersion, split: split}
 	return nil
 }
 
@@ -249,11 +256,7 @@ func (r *Records) lose(err error) error {
 	return err
 }
 
-func (r *Records) secret(key string, rel *release.Release, stamp string) (*corev1.Secret, error) {
-	data, err := encode(rel)
-	if err != nil {
-		return nil, err
-	}
+func (r *Records) secret(key string, rel *release.Release, data []byte, stamp string) *corev1.Secret {
 	marks := map[string]string{}
 	maps.Copy(marks, rel.Labels)
 	marks[stamp] = strconv.FormatInt(r.now().Unix(), 10)
@@ -263,7 +266,7 @@ func (r *Records) secret(key string, rel *release.Release, stamp string) (*corev
 		ObjectMeta: metav1.ObjectMeta{Name: key, Labels: marks},
 		Type:       SecretType,
 		Data:       map[string][]byte{dataKey: data},
-	}, nil
+	}
 }
 
 // foreign are the labels that neither Helm nor we put there.
