@@ -80,6 +80,7 @@ func newApp(out, errOut io.Writer) *cli.App {
 			clusterCommand(),
 			tokenCommand(),
 			registrationCommand(),
+			gitRepoCommand(),
 			bundleCommand(),
 			applyCommand(),
 			targetCommand(),

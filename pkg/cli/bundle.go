@@ -78,10 +78,7 @@ func printBundles(out io.Writer, rows []delivery.Row, namespace string, now time
 	return columns(out, func(table io.Writer) {
 		fmt.Fprintln(table, "WORKSPACE\tNAME\tSTATE\tCLUSTERS READY\tAGE\tWAITS FOR")
 		for _, r := range rows {
-			state := r.State
-			if r.Paused {
-				state += ", paused"
-			}
+			state := stateWithPause(r)
 			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", r.Workspace, r.Name, state, r.ReadyClusters, ago(&r.Created, now), orDash(cut(r.Message, widthCell)))
 		}
 	})

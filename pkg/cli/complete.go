@@ -185,6 +185,8 @@ func arguments(ctx context.Context, verb string, typed map[string]string) []stri
 			_, suspected := registration.CloneOf(c.Annotations)
 			return suspected
 		})
+	case "gitrepo explain":
+		return objectNames[fleet.GitRepo](ctx, kindGitRepo, typed, func(*fleet.GitRepo) bool { return true })
 	case "bundle explain":
 		return objectNames[fleet.Bundle](ctx, kindBundle, typed, func(*fleet.Bundle) bool { return true })
 	case "token values", "token delete":

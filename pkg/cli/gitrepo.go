@@ -1,0 +1,152 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/explain/delivery"
+	"github.com/rancher/fleet/pkg/names"
+)
+
+var kindGitRepo = kind{"GitRepo", fleet.GitRepoResourceName, "gitrepo"}
+
+func gitRepoCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "gitrepo",
+		Usage: "List GitRepos and explain their status",
+		Subcommands: []*cli.Command{
+			{
+				Name:   "list",
+				Usage:  "List GitRepos with their state and commit",
+				Flags:  append(listFlags(), outputFlag()),
+				Action: listGitRepos,
+			},
+			{
+				Name:        "explain",
+				Usage:       "Show a GitRepo's commit, errors and Bundles",
+				ArgsUsage:   "NAME",
+				Description: "Examples:\n\n   fleet gitrepo explain apps\n   fleet gitrepo explain fleet-local/apps -o yaml",
+				Flags:       append(workspaceFlags(), outputFlag()),
+				Action:      explainGitRepo,
+			},
+		},
+	}
+}
+
+func listGitRepos(c *cli.Context) error {
+	if err := checkFlags(c); err != nil {
+		return err
+	}
+	h, err := connect(c)
+	if err != nil {
+		return err
+	}
+	var rows []delivery.GitRepoRow
+	namespace, err := h.listed(c, func(namespace string) error {
+		rows = nil
+		return notServed(each(c.Context, h, kindGitRepo, namespace, metav1.ListOptions{}, func(repo *fleet.GitRepo) error {
+			rows = append(rows, delivery.GitRepoRowOf(repo))
+			return nil
+		}))
+	})
+	if err != nil {
+		return fmt.Errorf("listing GitRepos: %w", err)
+	}
+	slices.SortFunc(rows, func(a, b delivery.GitRepoRow) int {
+		return cmp.Or(cmp.Compare(a.Workspace, b.Workspace), cmp.Compare(a.Name, b.Name))
+	})
+	if len(rows) == 0 {
+		h.noteMissing(c, namespace)
+	}
+	return present(c, newItems(rows), func(out io.Writer) error { return printGitRepos(out, rows, namespace) })
+}
+
+func printGitRepos(out io.Writer, rows []delivery.GitRepoRow, namespace string) error {
+	if len(rows) == 0 {
+		return nothing(out, "GitRepos", namespace)
+	}
+	return columns(out, func(table io.Writer) {
+		_, _ = fmt.Fprintln(table, "WORKSPACE\tNAME\tSTATE\tCOMMIT\tCLUSTERS READY\tAGE\tMESSAGE")
+		for _, r := range rows {
+			_, _ = fmt.Fprintf(table, "%s\t%s\t%s\t%.8s\t%s\t%s\t%s\n", r.Workspace, r.Name, stateWithPause(r.Row), orDash(r.Commit),
+				r.ReadyClusters, ago(&r.Created, time.Now()), orDash(cut(r.Message, widthCell)))
+		}
+	})
+}
+
+func stateWithPause(r delivery.Row) string {
+	if r.Paused {
+		return r.State + ", paused"
+	}
+	return r.State
+}
+
+func explainGitRepo(c *cli.Context) error {
+	args, err := typedNames(c, 1, 1, "the NAME of one GitRepo")
+	if err != nil {
+		return err
+	}
+	h, err := connect(c)
+	if err != nil {
+		return err
+	}
+	repo, err := find[fleet.GitRepo](c.Context, h, kindGitRepo, h.in(c, args[0]))
+	if err != nil {
+		return err
+	}
+	var bundles []delivery.Row
+	options := metav1.ListOptions{Limit: bundlePage, LabelSelector: fleet.RepoLabel + "=" + names.LabelValue(repo.Name)}
+	err = each(c.Context, h, kindBundle, repo.Namespace, options, func(b *fleet.Bundle) error {
+		bundles = append(bundles, delivery.RowOf(b))
+		return nil
+	})
+	e := delivery.ExplainGitRepo(repo, bundles)
+	if apierrors.IsForbidden(err) {
+		e.Unknown = []string{"you do not have permission to list Bundles in " + repo.Namespace}
+	} else if err != nil {
+		return fmt.Errorf("listing Bundles: %w", err)
+	}
+	return present(c, e, func(out io.Writer) error { return printGitRepo(out, e, time.Now()) })
+}
+
+func printGitRepo(out io.Writer, e delivery.GitRepoExplanation, now time.Time) error {
+	t := &explainText{out: out}
+	field := func(label, value string) {
+		if value != "" {
+			t.wrapped(label+": ", "    ", value)
+		}
+	}
+	t.line("GitRepo %s/%s: %s, %s clusters ready, %s old", e.Workspace, e.Name, stateWithPause(e.Row), e.ReadyClusters, ago(&e.Created, now))
+	field("Message", e.Message)
+	field("Repository", e.Repo)
+	field("Branch", e.Branch)
+	field("Revision", e.Revision)
+	field("Paths", strings.Join(e.Paths, ", "))
+	field("Applied commit", e.Commit)
+	if e.RemoteCommit != e.Commit {
+		field("Last polled commit", e.RemoteCommit)
+	}
+	if !e.LastWebhook.IsZero() {
+		field("Last webhook", ago(&e.LastWebhook, now)+" ago")
+	}
+	for _, c := range e.Conditions {
+		if c.Message != e.Message {
+			field(c.Type+"="+string(c.Status), c.Message)
+		}
+	}
+	if len(e.Bundles) == 0 {
+		field("Bundles", cmp.Or(strings.Join(e.Unknown, "; "), "none"))
+		return t.err
+	}
+	t.line("\nBundles (see `fleet bundle explain %s/NAME` for each cluster):", e.Workspace)
+	return cmp.Or(t.err, printBundles(out, e.Bundles, e.Workspace, now))
+}
