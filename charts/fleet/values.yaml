@@ -125,6 +125,10 @@ clusterOnDelete: keep
 # How long a deleted Cluster waits until what is to be removed is; it goes then in any case, and the rest stays.
 clusterOnDeleteTimeout: 5m
 
+# How many clusters a targeting change may uninstall a bundle from without confirmation: a number or a percentage; null is
+# unlimited. A Bundle's rolloutStrategy.maxRemoved overrides it.
+maxRemoved: null
+
 global:
   cattle:
     # Names of Secrets in the release's namespace, as a list of {name: …}: for the controller's own image, and for

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
@@ -33,7 +34,7 @@ type bundleReader struct {
 func readBundle(ctx context.Context, h *hub, bundle *fleet.Bundle) (delivery.Facts, error) {
 	r := &bundleReader{hub: h, ctx: ctx}
 	r.facts.Bundle = bundle
-	for _, read := range []func() error{r.readNamespaces, r.readCandidates, r.readRestrictions, r.readValues, r.readDeployments, r.readOutside} {
+	for _, read := range []func() error{r.readNamespaces, r.readCandidates, r.readRestrictions, r.readValues, r.readDeployments, r.readOutside, r.readPolicies} {
 		if err := read(); err != nil {
 			return r.facts, err
 		}
@@ -98,6 +99,14 @@ func (r *bundleReader) readCandidates() error {
 func (r *bundleReader) readRestrictions() (err error) {
 	r.facts.Restrictions, err = allAsIs[fleet.GitRepoRestriction](r.ctx, r.hub, kindRestriction, r.facts.Bundle.Namespace, metav1.ListOptions{})
 	return r.may("list gitreporestrictions", "what they add to the options of bundles from a GitRepo", err)
+}
+
+func (r *bundleReader) readPolicies() (err error) {
+	r.facts.Policies, err = allAsIs[fleet.Policy](r.ctx, r.hub, kindPolicy, r.facts.Bundle.Namespace, metav1.ListOptions{})
+	if errors.Is(err, errNoHub) { // older upstream hubs have no Policy CRD
+		return nil
+	}
+	return r.may("list policies", "whether a Policy rejects the bundle", err)
 }
 
 func (r *bundleReader) readValues() error {

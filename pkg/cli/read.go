@@ -164,6 +164,7 @@ var (
 	kindGroup       = kind{name: "ClusterGroup", resource: fleet.ClusterGroupResourceName}
 	kindMapping     = kind{name: "BundleNamespaceMapping", resource: fleet.BundleNamespaceMappingResourceName}
 	kindRestriction = kind{name: "GitRepoRestriction", resource: fleet.GitRepoRestrictionResourceName}
+	kindPolicy      = kind{name: "Policy", resource: fleet.PolicyResourceName}
 	kindDeployment  = kind{name: "BundleDeployment", resource: fleet.BundleDeploymentResourceName}
 	kindContent     = kind{name: "Content", resource: fleet.ContentResourceName}
 )

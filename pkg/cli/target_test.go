@@ -73,6 +73,7 @@ func TestTargetExplainsEveryCluster(t *testing.T) {
 	h.hosts("edge-2", map[string]string{"env": "prod", "old": "yes"})
 	h.hosts("lab", nil)
 	file := written(t, aBundle(configMapYAML, func(b *fleet.Bundle) {
+		b.Annotations = map[string]string{"fleet.cattle.io/do-not-deploy-mode": "AnyMatch"}
 		b.Spec.Targets = append(b.Spec.Targets, fleet.BundleTarget{Name: "never", ClusterName: "edge-2", DoNotDeploy: true})
 	}))
 	code, out, errOut := typed("target", "-b", file, "--explain")

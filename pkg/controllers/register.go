@@ -87,7 +87,7 @@ func register(ctx context.Context, hub *kube.Hub, o Options, hubUID string) ([]f
 		return nil, err
 	}
 	background := append(registerClusters(ctx, p), p.proof.Run)
-	registerDelivery(ctx, p)
+	background = append(background, registerDelivery(ctx, p)...)
 	cleanup.Register(ctx, cleanup.Deps{
 		Clusters: hub.Fleet.Cluster(), Registrations: hub.Fleet.ClusterRegistration(), Tokens: hub.Fleet.ClusterRegistrationToken(),
 		Namespaces: hub.Core.Namespace(), Accounts: hub.Core.ServiceAccount(), Secrets: hub.Core.Secret(),

@@ -8,12 +8,15 @@ import (
 	"github.com/rancher/fleet/pkg/controllers/clustergroup"
 	"github.com/rancher/fleet/pkg/controllers/clusterstatus"
 	"github.com/rancher/fleet/pkg/controllers/content"
+	"github.com/rancher/fleet/pkg/controllers/imagescan"
+	"github.com/rancher/fleet/pkg/controllers/ociartifact"
+	"github.com/rancher/fleet/pkg/controllers/schedule"
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/names"
 )
 
-// registerDelivery sets up what brings bundles to clusters.
-func registerDelivery(ctx context.Context, p parts) {
+// registerDelivery sets up what brings bundles to clusters, and returns its worker loops.
+func registerDelivery(ctx context.Context, p parts) []func(context.Context) {
 	hub, clock := p.hub, p.options.Clock
 	bundles, deployments, contents := hub.Fleet.Bundle(), hub.Fleet.BundleDeployment(), hub.Fleet.Content()
 	secrets, configMaps := hub.Core.Secret(), hub.Core.ConfigMap()
@@ -22,6 +25,7 @@ func registerDelivery(ctx context.Context, p parts) {
 		Bundles: bundles, Deployments: deployments, Contents: contents,
 		Clusters: hub.Fleet.Cluster(), Groups: hub.Fleet.ClusterGroup(), Mappings: hub.Fleet.BundleNamespaceMapping(),
 		Restrictions: hub.Fleet.GitRepoRestriction(), Namespaces: hub.Core.Namespace(), Secrets: secrets,
+		Policies: hub.Fleet.Policy(), Schedules: hub.Fleet.Schedule().Cache(), Config: p.source, Events: p.events,
 		ConfigMaps: configMaps, Sources: kube.NewConfigMaps(ctx, hub.Clients),
 		Definition: kube.DefinitionOf(hub.Dynamic, names.BundleDefinition), Clock: clock, Agents: p.agents,
 		GroupDefinition:   kube.DefinitionOf(hub.Dynamic, names.GroupDefinition),
@@ -35,4 +39,9 @@ func registerDelivery(ctx context.Context, p parts) {
 		Clusters: hub.Fleet.Cluster(), Deployments: deployments, Namespaces: hub.Core.Namespace(), Clock: clock,
 	})
 	clustergroup.Register(ctx, clustergroup.Deps{Groups: hub.Fleet.ClusterGroup(), Clusters: hub.Fleet.Cluster(), Clock: clock})
+	imagescan.Register(ctx, hub.Fleet.ImageScan(), clock)
+	return []func(context.Context){
+		schedule.Register(ctx, schedule.Deps{Schedules: hub.Fleet.Schedule(), Clusters: hub.Fleet.Cluster(), Groups: hub.Fleet.ClusterGroup(), Clock: clock}),
+		ociartifact.Register(ctx, ociartifact.Deps{Secrets: secrets, Bundles: bundles, Deployments: deployments, Events: p.events, Clock: clock}),
+	}
 }

@@ -42,6 +42,12 @@ func Copies(bd *fleet.BundleDeployment) map[Copy]bool {
 			needed[CopyOf(r)] = true
 		}
 	}
+	for _, id := range Artifacts(bd) {
+		needed[Copy{Kind: SecretKind, Name: id}] = true
+	}
+	if helm := bd.Spec.HelmChartOptions; helm != nil && helm.SecretName != "" {
+		needed[Copy{Kind: SecretKind, Name: helm.SecretName}] = true
+	}
 	return needed
 }
 

@@ -55,12 +55,15 @@ func Build(in Input) (Output, error) {
 		bd.Finalizers = append(bd.Finalizers, names.BundleDeploymentFinalizer)
 	}
 	bd.Spec.Paused = in.Bundle.Spec.Paused || in.Target.Cluster.Spec.Paused
-	bd.Spec.OffSchedule = in.Target.Cluster.Status.Scheduled && !in.Target.Cluster.Status.ActiveSchedule
+	bd.Spec.OffSchedule = target.OffSchedule(in.Target.Cluster)
 	bd.Spec.DependsOn = in.Bundle.Spec.DependsOn
 	bd.Spec.CorrectDrift = options.CorrectDrift
 	bd.Spec.HelmChartOptions = in.Bundle.Spec.HelmOpOptions
-	bd.Spec.OCIContents = in.Bundle.Spec.ContentsID != "" && in.Bundle.Spec.HelmOpOptions == nil
-	bd.Spec.DownstreamResourcesGeneration = in.Copies
+	// ociContents describes the current version, which may be stored elsewhere than the staged one.
+	if in.Step.Promote || bd.Spec.DeploymentID == "" || contentOf(bd.Spec.DeploymentID) == contentOf(in.Target.DeploymentID) {
+		bd.Spec.OCIContents = in.Bundle.Spec.ContentsID != "" && in.Bundle.Spec.HelmOpOptions == nil
+	}
+	setGeneration(bd, in.Copies)
 	return version(in, bd, options, values), nil
 }
 

@@ -12,6 +12,7 @@ import (
 // Same says whether a deployment is as it should be: nothing has to be written then.
 func Same(have, want *fleet.BundleDeployment) bool {
 	return equality.Semantic.DeepEqual(have.Spec, want.Spec) &&
+		have.Annotations[copiesDigestAnnotation] == want.Annotations[copiesDigestAnnotation] &&
 		equality.Semantic.DeepEqual(have.Labels, want.Labels) &&
 		equality.Semantic.DeepEqual(have.Finalizers, want.Finalizers)
 }
@@ -42,6 +43,22 @@ func Contents(bd *fleet.BundleDeployment) []string {
 		add(label)
 	}
 	return all
+}
+
+// Artifacts returns the IDs of the OCI artifacts of the current and the staged version. bd may be nil.
+func Artifacts(bd *fleet.BundleDeployment) []string {
+	if bd == nil || bd.Spec.HelmChartOptions != nil {
+		return nil
+	}
+	var ids []string
+	current, staged := contentOf(bd.Spec.DeploymentID), contentOf(bd.Spec.StagedDeploymentID)
+	if current != "" && bd.Spec.OCIContents {
+		ids = append(ids, current)
+	}
+	if staged != "" && staged != current && bd.Labels[fleet.ContentNameLabel] == "" {
+		ids = append(ids, staged)
+	}
+	return ids
 }
 
 // contentOf is the first part of a deployment's ID.

@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/policy"
 	"github.com/rancher/fleet/pkg/target/sandbox"
 )
 
@@ -21,6 +23,7 @@ type compiled struct {
 	base fleet.BundleDeploymentOptions
 	// repository are the GitRepoRestrictions that hold.
 	repository []*fleet.GitRepoRestriction
+	policy     policy.Rules
 	// versions are the options of each combination of entries that some cluster matches.
 	versions map[string]*version
 	engine   *sandbox.Engine
@@ -54,23 +57,13 @@ type group struct {
 
 func compile(facts Facts) *compiled {
 	c := &compiled{
-		bundle: facts.Bundle, groups: map[string][]group{}, versions: map[string]*version{},
-		base: facts.Bundle.Spec.BundleDeploymentOptions,
-	}
-	for _, g := range facts.Groups {
-		if g.Spec.Selector == nil {
-			continue
-		}
-		read, err := selector("spec.selector", g.Spec.Selector)
-		c.groups[g.Namespace] = append(c.groups[g.Namespace], group{g, read, err})
-	}
-	for _, groups := range c.groups {
-		slices.SortFunc(groups, func(a, b group) int { return strings.Compare(a.Name, b.Name) })
+		bundle: facts.Bundle, groups: compileGroups(facts.Groups), versions: map[string]*version{},
+		base: facts.Bundle.Spec.BundleDeploymentOptions, policy: facts.PolicyRules(),
 	}
 	if facts.Bundle.Labels[fleet.RepoLabel] != "" {
 		c.repository = facts.Restrictions
 	}
-	c.problem = c.compileEntries()
+	c.problem = cmp.Or(c.compileEntries(), checkDoNotDeployMode(facts.Bundle))
 	if c.problem == nil {
 		c.problem = c.compileRestrictions()
 	}
@@ -78,6 +71,22 @@ func compile(facts Facts) *compiled {
 		c.problem = c.addValues(facts.Values)
 	}
 	return c
+}
+
+// compileGroups parses the selectors of groups, and indexes the groups by namespace.
+func compileGroups(all []*fleet.ClusterGroup) map[string][]group {
+	byNamespace := map[string][]group{}
+	for _, g := range all {
+		if g.Spec.Selector == nil {
+			continue
+		}
+		read, err := selector("spec.selector", g.Spec.Selector)
+		byNamespace[g.Namespace] = append(byNamespace[g.Namespace], group{g, read, err})
+	}
+	for _, groups := range byNamespace {
+		slices.SortFunc(groups, func(a, b group) int { return strings.Compare(a.Name, b.Name) })
+	}
+	return byNamespace
 }
 
 // compileEntries reads spec.targets. With restrictions, as many entries at the end choose clusters; those before them only

@@ -52,15 +52,15 @@ func (c *compiled) decideIn(cluster *fleet.Cluster, groups []*fleet.ClusterGroup
 		if !e.matches(cluster, groups) {
 			continue
 		}
+		applies := e.customizes && (all || len(d.uses) == 0) || !e.customizes && d.target == none
 		switch {
 		case e.doNotDeploy:
-			// An exclusion wins wherever it is listed: a wider entry before it must not hide it.
-			if d.excluded == none {
+			if d.excluded == none && (applies || DoNotDeployMode(c.bundle) == AnyMatch) {
 				d.excluded = i
 			}
-		case e.customizes && (all || len(d.uses) == 0):
+		case applies && e.customizes:
 			d.uses = append(d.uses, i)
-		case !e.customizes && d.target == none:
+		case applies:
 			d.target = i
 		}
 	}

@@ -111,6 +111,11 @@ func (e *Explanation) reason(d decision) string {
 	case e.Refusal != nil:
 		return fmt.Sprintf("target %q matches, but the options cannot be made, so that nothing changes: %s: %v", e.Target, e.Refusal.Field, e.Refusal.Err)
 	}
+	for _, entry := range e.Entries {
+		if entry.DoNotDeploy && entry.Matches {
+			return fmt.Sprintf("target %q matches; doNotDeploy on %q is ignored because an earlier entry matches", e.Target, entry.Name)
+		}
+	}
 	return fmt.Sprintf("target %q matches", e.Target)
 }
 

@@ -19,6 +19,8 @@ type Facts struct {
 	Values map[string][]byte
 	// Restrictions are the GitRepoRestrictions of the bundle's namespace. They hold for bundles from a GitRepo.
 	Restrictions []*fleet.GitRepoRestriction
+	// Policies are those of the bundle's namespace.
+	Policies []*fleet.Policy
 }
 
 // Target is a cluster that gets the bundle, and how.

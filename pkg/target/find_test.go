@@ -61,11 +61,12 @@ func TestClustersAreChosen(t *testing.T) {
 			b.Spec.Targets[0].ClusterSelector = exists
 			return b
 		}(), []string{"one"}},
-		// B04: an explicit exclusion wins, wherever it is listed.
+		"an earlier target wins":           {bundle(everyone(), never("n", selecting("env", "dev"))), []string{"one", "three", "two"}},
+		"an earlier customization wins":    {restrictedTo(bundle(to("c", selecting(), in("x")), never("n", selecting("env", "dev"))), selecting()), []string{"one", "three", "two"}},
 		"excluded first":                   {bundle(never("n", selecting("env", "dev")), everyone()), []string{"one", "two"}},
-		"excluded last":                    {bundle(everyone(), never("n", selecting("env", "dev"))), []string{"one", "two"}},
+		"excluded last":                    {anyMatch(bundle(everyone(), never("n", selecting("env", "dev")))), []string{"one", "two"}},
 		"only excluded":                    {bundle(never("n", selecting())), []string{}},
-		"excluded by a customization":      {restrictedTo(bundle(to("c", selecting(), in("x")), never("n", selecting("env", "dev"))), selecting()), []string{"one", "two"}},
+		"excluded by a customization":      {anyMatch(restrictedTo(bundle(to("c", selecting(), in("x")), never("n", selecting("env", "dev"))), selecting())), []string{"one", "two"}},
 		"excluded before customized":       {restrictedTo(bundle(never("n", selecting("env", "dev")), to("c", selecting(), in("x"))), selecting()), []string{"one", "two"}},
 		"excluded without criteria":        {bundle(everyone(), fleet.BundleTarget{Name: "n", DoNotDeploy: true}), []string{"one", "three", "two"}},
 		"excluded by all matching as well": {allMatches(restrictedTo(bundle(to("c", selecting(), in("x")), never("n", selecting("name", "two"))), selecting())), []string{"one", "three"}},
@@ -263,7 +264,7 @@ func TestABrokenGroupRefusesThoseThatItMattersFor(t *testing.T) {
 		"and a cluster's label": {[]fleet.BundleTarget{{ClusterGroup: "broken", ClusterSelector: selecting("env", "dev")}}, []string{}, []string{"three"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			targets, refusals := find(t, Facts{Bundle: bundle(test.targets...), Clusters: three(), Groups: groups})
+			targets, refusals := find(t, Facts{Bundle: anyMatch(bundle(test.targets...)), Clusters: three(), Groups: groups})
 			assert.Equal(t, test.targeted, namesOf(targets))
 			var refused []string
 			for _, refusal := range refusals {
@@ -273,4 +274,9 @@ func TestABrokenGroupRefusesThoseThatItMattersFor(t *testing.T) {
 			assert.Equal(t, test.refused, refused)
 		})
 	}
+}
+
+func anyMatch(b *fleet.Bundle) *fleet.Bundle {
+	b.Annotations = map[string]string{DoNotDeployModeAnnotation: AnyMatch}
+	return b
 }

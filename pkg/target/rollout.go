@@ -122,6 +122,9 @@ func (r *rollout) readLimits(strategy *fleet.RolloutStrategy) (err error) {
 	if r.plan.MaxUnavailable, err = limit(len(r.placements), everything, strategy.MaxUnavailable); err != nil {
 		return &fieldError{field: field + "maxUnavailable", err: err}
 	}
+	if _, err := limit(1, everything, strategy.MaxRemoved); err != nil {
+		return &fieldError{field: field + "maxRemoved", err: err}
+	}
 	if r.partitions, err = partitions(strategy, r.placements); err != nil {
 		return err
 	}

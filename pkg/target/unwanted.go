@@ -18,6 +18,8 @@ type Verdict struct {
 	Remove []Removal
 	// Keep are those of which that is not certain.
 	Keep []Kept
+	// Deferred are those of Keep that will be removed in their cluster's next deployment window.
+	Deferred []Removal
 }
 
 // Removal is a deployment that is no longer wanted. The proof rests on caches: before it is removed, its Bundle and its
@@ -104,6 +106,12 @@ func (j *judge) judge(bd *fleet.BundleDeployment) {
 		removal.Reason = "the bundle no longer targets the cluster"
 		removal.AbsentGroups = j.absentGroups(removal.Cluster)
 	}
+	// spec.offSchedule cannot be used here: it is not updated once the cluster is no longer targeted.
+	if OffSchedule(removal.Cluster) {
+		j.verdict.Keep = append(j.verdict.Keep, Kept{Deployment: bd, Reason: "its cluster is outside of its schedule"})
+		j.verdict.Deferred = append(j.verdict.Deferred, removal)
+		return
+	}
 	j.verdict.Remove = append(j.verdict.Remove, removal)
 }
 
@@ -116,8 +124,6 @@ func (j *judge) doubt(bd *fleet.BundleDeployment, owners []owner) string {
 		return "no cluster is known that has its namespace"
 	case len(owners) > 1:
 		return fmt.Sprintf("more than one cluster says that its namespace is theirs: %s and %s", keyOf(owners[0].Cluster), keyOf(owners[1].Cluster))
-	case bd.Spec.OffSchedule:
-		return "its cluster is outside of its schedule"
 	}
 	cluster := owners[0].Cluster
 	if why := leftAlone(cluster); why != nil {

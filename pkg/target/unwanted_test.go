@@ -52,7 +52,7 @@ func TestWhatIsNotTargetedIsRemoved(t *testing.T) {
 	assert.Equal(t, "", judged(t, facts, deployed(prod)))
 	assert.Equal(t, "removed", judged(t, facts, deployed(dev)))
 
-	facts.Bundle.Spec.Targets = append(facts.Bundle.Spec.Targets, never("n", selecting()))
+	facts.Bundle.Spec.Targets = append([]fleet.BundleTarget{never("n", selecting())}, facts.Bundle.Spec.Targets...)
 	assert.Equal(t, "removed", judged(t, facts, deployed(prod)), "B04: an exclusion takes it away")
 	facts.Bundle.Spec.Targets = nil
 	assert.Equal(t, "removed", judged(t, facts, deployed(prod)))
@@ -81,7 +81,7 @@ func TestInDoubtADeploymentStays(t *testing.T) {
 		}, "more than one cluster"},
 		"the cluster is being deleted": {func(_ *Facts, c *fleet.Cluster, _ *fleet.BundleDeployment) { now := at(3); c.DeletionTimestamp = &now }, "being deleted"},
 		"the cluster was revoked":      {func(_ *Facts, c *fleet.Cluster, _ *fleet.BundleDeployment) { c.Spec.Revoked = true }, "was revoked"},
-		"the cluster is off schedule":  {func(_ *Facts, _ *fleet.Cluster, bd *fleet.BundleDeployment) { bd.Spec.OffSchedule = true }, "outside of its schedule"},
+		"the cluster is off schedule":  {func(_ *Facts, c *fleet.Cluster, _ *fleet.BundleDeployment) { c.Status.Scheduled = true }, "outside of its schedule"},
 		"a selector is broken": {func(f *Facts, _ *fleet.Cluster, _ *fleet.BundleDeployment) {
 			f.Bundle.Spec.Targets[0].ClusterSelector = broken()
 		}, "spec.targets[0].clusterSelector"},

@@ -61,6 +61,9 @@ func (c *compiled) merged(d decision) fleet.BundleDeploymentOptions {
 	if allowed := allowedNamespaces(c.repository); allowed != nil {
 		options.AllowedTargetNamespaceSelector = allowed
 	}
+	if c.policy.DeniesNamespaceCreation() {
+		options.CreateNamespace = new(false)
+	}
 	return options
 }
 

@@ -32,6 +32,9 @@ controller's default holds. */}}
 {{- $_ := set $config "webhookReceiverURL" (default "" .Values.webhookReceiverURL) -}}
 {{- $_ := set $config "githubURLPrefix" (default "" .Values.githubURLPrefix) -}}
 {{- $_ := set $config "clusterOnDelete" (default "keep" .Values.clusterOnDelete) -}}
+{{- if not (kindIs "invalid" .Values.maxRemoved) -}}
+{{- $_ := set $config "maxRemoved" .Values.maxRemoved -}}
+{{- end -}}
 {{- $_ := set $config "bootstrap" (include "fleet.config.bootstrap" . | fromJson) -}}
 {{- $workers := dict "from" ((.Values.agent).reconciler).workers "keys" (list "bundledeployment" "drift") -}}
 {{- $_ := set $config "agentWorkers" (include "fleet.texts" $workers | fromJson) -}}

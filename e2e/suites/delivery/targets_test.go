@@ -118,13 +118,14 @@ func TestClusterMovesBetweenGroups(t *testing.T) {
 	require.Equal(t, kept.UID, still.UID)
 }
 
-// B04: doNotDeploy holds wherever it stands, at any time.
+// B04: with AnyMatch, doNotDeploy holds wherever it stands, at any time.
 func TestDoNotDeployHoldsWhereverItStands(t *testing.T) {
 	b := theBed(t)
 	const name = "exclude"
 	bundle := newBundle(name, toBoth(), configMap("cm", "a"))
 	never := to(name, "never")
 	never.DoNotDeploy = true
+	bundle.Annotations = map[string]string{"fleet.cattle.io/do-not-deploy-mode": "AnyMatch"}
 	bundle.Spec.Targets = append(bundle.Spec.Targets, never)
 	b.create(t, bundle)
 	b.awaitReady(t, name, 2)

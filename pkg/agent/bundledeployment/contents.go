@@ -17,11 +17,26 @@ import (
 // files are what is to be deployed. Where they cannot be had, or are none, that is an error: nothing is deployed then,
 // and what is deployed stays.
 func (p *pass) files(ctx context.Context) ([]content.File, error) {
-	if p.bd.Spec.OCIContents {
-		return nil, &notTakenOn{"the contents are in an OCI registry (spec.ociContents), which this agent cannot read: store them on the hub"}
-	}
 	if p.bd.Spec.HelmChartOptions != nil {
 		return nil, nil
+	}
+	manifest, err := p.manifest(ctx)
+	if err != nil {
+		return nil, err
+	}
+	unpacked, err := manifest.Files()
+	if err != nil {
+		return nil, &notTakenOn{fmt.Sprintf("content %s: %v", manifest.ID(), err)}
+	}
+	if len(unpacked) == 0 && !isRemoteChart(p.bd.Spec.Options) {
+		return nil, &notTakenOn{fmt.Sprintf("content %s holds no resources: nothing is deployed, and nothing is removed. Pause or delete the bundle instead", manifest.ID())}
+	}
+	return unpacked, nil
+}
+
+func (p *pass) manifest(ctx context.Context) (*content.Manifest, error) {
+	if p.bd.Spec.OCIContents {
+		return p.pullManifest(ctx)
 	}
 	found, err := p.contents.get(ctx, p.session, manifestOf(p.bd.Spec.DeploymentID))
 	if err != nil {
@@ -32,14 +47,7 @@ func (p *pass) files(ctx context.Context) ([]content.File, error) {
 		p.contents.drop(found.Name)
 		return nil, &fromHub{err}
 	}
-	unpacked, err := manifest.Files()
-	if err != nil {
-		return nil, &notTakenOn{fmt.Sprintf("content %s: %v", manifest.ID(), err)}
-	}
-	if len(unpacked) == 0 && !isRemoteChart(p.bd.Spec.Options) {
-		return nil, &notTakenOn{fmt.Sprintf("content %s holds no resources: nothing is deployed, and nothing is removed. Pause or delete the bundle instead", manifest.ID())}
-	}
-	return unpacked, nil
+	return manifest, nil
 }
 
 // isRemoteChart says whether the chart does not come with the files.

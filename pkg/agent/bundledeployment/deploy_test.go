@@ -265,7 +265,7 @@ func TestAReleaseThatIsMissingIsDeployedAgain(t *testing.T) {
 	w.eventually("it is deployed again", func() bool { return len(w.deployer.jobsOf("app")) == 2 })
 }
 
-func TestContentsInARegistryAreRefusedClearly(t *testing.T) {
+func TestOCIContentWithoutItsSecretIsReported(t *testing.T) {
 	w := start(t)
 	w.put("app", func(bd *fleet.BundleDeployment) { bd.Spec.OCIContents = true })
 	w.becomes("app", "says so", func(s fleet.BundleDeploymentStatus) bool { return conditionOf(s, "Deployed") != "" })

@@ -10,10 +10,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/cache"
+	"k8s.io/client-go/tools/record"
 	"k8s.io/utils/clock"
 
 	"github.com/rancher/fleet/pkg/agentbundle"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/config"
 	fleetv1 "github.com/rancher/fleet/pkg/generated/controllers/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/names"
@@ -43,6 +45,10 @@ type Deps struct {
 	Groups       fleetv1.ClusterGroupController
 	Mappings     fleetv1.BundleNamespaceMappingController
 	Restrictions fleetv1.GitRepoRestrictionController
+	Policies     fleetv1.PolicyController
+	Schedules    fleetv1.ScheduleCache
+	Config       *config.Source
+	Events       record.EventRecorder
 	Namespaces   core.NamespaceController
 	Secrets      core.SecretController
 	ConfigMaps   core.ConfigMapClient
@@ -110,6 +116,9 @@ func (h *handler) onChange(key string, bundle *fleet.Bundle) (*fleet.Bundle, err
 			return bundle, fmt.Errorf("adding the finalizer to bundle %s: %w", key, err)
 		}
 		return bundle, nil // its own event goes on with it
+	}
+	if outdated, err := h.migrateDoNotDeploy(bundle); outdated || err != nil {
+		return bundle, err
 	}
 	if err := h.deploy(bundle); err != nil {
 		return bundle, fmt.Errorf("bundle %s: %w", key, err)

@@ -26,6 +26,8 @@ type Sources interface {
 // namespace before the deployment that names them.
 type copies struct {
 	objects []runtime.Object
+	// access holds download credentials. It is not part of the generation, so rotating them redeploys nothing.
+	access *corev1.Secret
 	// due says that they are not all there.
 	due bool
 }
@@ -40,6 +42,9 @@ func copyKeys(b *fleet.Bundle) []string {
 		for _, r := range list {
 			keys = append(keys, copyKey(r.Kind, b.Namespace, r.Name))
 		}
+	}
+	if name := accessSecretName(b); name != "" {
+		keys = append(keys, copyKey(accessKind, b.Namespace, name))
 	}
 	add(b.Spec.DownstreamResources)
 	for i := range b.Spec.Targets {
@@ -165,7 +170,7 @@ func (h *handler) areDue(p *place) (bool, error) {
 	if len(p.copies.objects) == 0 {
 		return false, nil
 	}
-	generation := p.copies.generation()
+	generation := deployment.StableGeneration(p.deployment, p.copies.generation())
 	if p.deployment == nil || p.deployment.Spec.DownstreamResourcesGeneration != generation {
 		return true, nil
 	}

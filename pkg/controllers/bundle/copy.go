@@ -17,6 +17,11 @@ func (h *handler) writeCopies(p *place) error {
 	if !p.copies.due {
 		return nil
 	}
+	if p.copies.access != nil {
+		if err := h.writeSecretCopy(p.copies.access); err != nil {
+			return err
+		}
+	}
 	for _, obj := range p.copies.objects {
 		var err error
 		switch want := obj.(type) {
@@ -54,6 +59,7 @@ func (h *handler) writeSecretCopy(want *corev1.Secret) error {
 		default:
 			updated := have.DeepCopy()
 			updated.Labels, updated.Annotations, updated.Data = want.Labels, want.Annotations, want.Data
+			updated.OwnerReferences = nil // upstream Fleet sets one, but copies are shared
 			written, err = h.Secrets.Update(updated)
 		}
 		if err == nil {
@@ -81,6 +87,7 @@ func (h *handler) writeConfigMapCopy(want *corev1.ConfigMap) error {
 			}
 			updated := have.DeepCopy()
 			updated.Labels, updated.Annotations, updated.Data, updated.BinaryData = want.Labels, want.Annotations, want.Data, want.BinaryData
+			updated.OwnerReferences = nil
 			_, err = h.ConfigMaps.Update(updated)
 		}
 		if err == nil {

@@ -17,7 +17,7 @@ const youngCopy = time.Minute
 // deployment there needs: a mapping may bring two workspaces to one cluster, and they would overwrite each other without
 // end. One whose source is not noted is of an older hub, and becomes that of whoever writes it next.
 func (h *handler) mayBeCopied(have, want metav1.Object, kind string) error {
-	if !deployment.IsCopy(have) {
+	if !deployment.IsCopy(have) && !deployment.IsInheritedCopy(have) {
 		return fmt.Errorf("downstreamResources: %s %s/%s is there and is no copy; rename the object that is to be copied",
 			kind, have.GetNamespace(), have.GetName())
 	}

@@ -94,6 +94,9 @@ func decideOne(in *input, t target.Target, step target.Step, p *place) (change, 
 	if err != nil {
 		return change{}, false, err
 	}
+	if access := p.copies.access; access != nil && !deployment.Copies(out.Deployment)[deployment.Copy{Kind: deployment.SecretKind, Name: access.Name}] {
+		p.copies.access = nil // the rollout has not reached this cluster
+	}
 	c := change{key: t.Key(), place: p, out: out}
 	c.create = p.deployment == nil
 	c.write = c.create || !deployment.Same(p.deployment, out.Deployment)

@@ -3,12 +3,14 @@ package bundle
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/policy"
 	"github.com/rancher/fleet/pkg/target"
 )
 
@@ -51,6 +53,9 @@ func (h *handler) deployAll(bundle *fleet.Bundle) error {
 	}
 	in.still = still
 	h.state.bundles.update(bundle.Namespace+"/"+bundle.Name, func(s *bundleState) { s.clusters = len(in.targets) })
+	if err := in.facts.PolicyRules().Bundle(&bundle.Spec); err != nil {
+		return &finalError{reason: policy.ReasonViolation, err: err}
+	}
 	if err := checkValues(in); err != nil {
 		return err
 	}
@@ -58,6 +63,9 @@ func (h *handler) deployAll(bundle *fleet.Bundle) error {
 		return err
 	}
 	if err := h.observeCopies(in); err != nil {
+		return err
+	}
+	if err := h.observeAccess(in); err != nil {
 		return err
 	}
 	if len(in.targets) > 0 && !still {
@@ -71,7 +79,13 @@ func (h *handler) deployAll(bundle *fleet.Bundle) error {
 	}
 	h.remember(in)
 	if !still {
-		out.retry = errors.Join(out.retry, h.prune(in), h.sweepCopies(in))
+		verdict := target.Unwanted(in.facts, in.targets, in.refusals, in.existing, in.outside)
+		verdict.Remove = slices.DeleteFunc(verdict.Remove, func(r target.Removal) bool { return h.isLeaving(r.Deployment) })
+		if out.removalPaused = target.CheckRemovals(bundle, h.Config.Get().MaxRemoved, verdict, len(in.existing)); out.removalPaused == nil {
+			out.retry = errors.Join(out.retry, h.prune(in, verdict.Remove))
+		}
+		out.deferredRemovals = len(verdict.Deferred)
+		out.retry = errors.Join(out.retry, h.sweepCopies(in))
 	}
 	if err := h.report(in, out, res); err != nil {
 		return errors.Join(err, out.retry)
@@ -149,6 +163,10 @@ type outcome struct {
 	retry error
 	// more says that the rollout may go on at once, behind that something is not as the cache had it.
 	more, behind bool
+	// removalPaused explains which removals need confirmation.
+	removalPaused error
+	// deferredRemovals counts those that wait for a deployment window.
+	deferredRemovals int
 }
 
 // roll makes rounds of the rollout as long as each of them lets the next go on.
@@ -201,6 +219,6 @@ func (out *outcome) recount(in *input) {
 func (h *handler) reportTrouble(bundle *fleet.Bundle, trouble *finalError) error {
 	return h.writeStatus(bundle, func(status *fleet.BundleStatus) {
 		h.setReady(status, metav1.ConditionFalse, trouble.reason, trouble.Error())
-		status.ObservedGeneration = bundle.Generation
+		status.ObservedGeneration, status.DoNotDeployMode = bundle.Generation, target.DoNotDeployMode(bundle)
 	})
 }

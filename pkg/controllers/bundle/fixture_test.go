@@ -13,9 +13,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/tools/record"
 	clocktesting "k8s.io/utils/clock/testing"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/config"
 	"github.com/rancher/fleet/pkg/controllers/controllertest"
 	"github.com/rancher/fleet/pkg/names"
 )
@@ -39,6 +41,9 @@ type world struct {
 	groups       *controllertest.Controller[*fleet.ClusterGroup, *fleet.ClusterGroupList]
 	mappings     *controllertest.Controller[*fleet.BundleNamespaceMapping, *fleet.BundleNamespaceMappingList]
 	restrictions *controllertest.Controller[*fleet.GitRepoRestriction, *fleet.GitRepoRestrictionList]
+	policies     *controllertest.Controller[*fleet.Policy, *fleet.PolicyList]
+	schedules    *controllertest.Controller[*fleet.Schedule, *fleet.ScheduleList]
+	events       *record.FakeRecorder
 	namespaces   *controllertest.ClusterController[*corev1.Namespace, *corev1.NamespaceList]
 	secrets      *controllertest.Controller[*corev1.Secret, *corev1.SecretList]
 	configMaps   *controllertest.Controller[*corev1.ConfigMap, *corev1.ConfigMapList]
@@ -64,6 +69,9 @@ func newWorld(t *testing.T) *world {
 		groups:       controllertest.New[*fleet.ClusterGroup, *fleet.ClusterGroupList](group, "clustergroups"),
 		mappings:     controllertest.New[*fleet.BundleNamespaceMapping, *fleet.BundleNamespaceMappingList](group, "bundlenamespacemappings"),
 		restrictions: controllertest.New[*fleet.GitRepoRestriction, *fleet.GitRepoRestrictionList](group, "gitreporestrictions"),
+		policies:     controllertest.New[*fleet.Policy, *fleet.PolicyList](group, "policies"),
+		schedules:    controllertest.New[*fleet.Schedule, *fleet.ScheduleList](group, "schedules"),
+		events:       record.NewFakeRecorder(10),
 		namespaces:   controllertest.NewCluster[*corev1.Namespace, *corev1.NamespaceList]("", "namespaces"),
 		secrets:      controllertest.New[*corev1.Secret, *corev1.SecretList]("", "secrets"),
 		configMaps:   controllertest.New[*corev1.ConfigMap, *corev1.ConfigMapList]("", "configmaps"),
@@ -76,6 +84,7 @@ func newWorld(t *testing.T) *world {
 		Bundles: w.bundles, Deployments: w.deployments, Contents: w.contents, Clusters: w.clusters, Groups: w.groups,
 		Mappings: w.mappings, Restrictions: w.restrictions, Namespaces: w.namespaces, Secrets: w.secrets,
 		ConfigMaps: w.configMaps, Sources: sources{w.configMaps}, Clock: w.clock,
+		Policies: w.policies, Schedules: w.schedules.Cache(), Events: w.events, Config: config.NewSource("dev"),
 		Definition:      func(context.Context) (*metav1.PartialObjectMetadata, error) { return w.definition, nil },
 		GroupDefinition: defined(nil), MappingDefinition: defined(nil),
 	})

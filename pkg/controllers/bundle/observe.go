@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/deployment"
 	"github.com/rancher/fleet/pkg/registration"
 	"github.com/rancher/fleet/pkg/target"
 )
@@ -30,6 +31,8 @@ type input struct {
 	places   map[types.NamespacedName]*place
 	// labels are the bundle's, in one text.
 	labels string
+	// ociReference is the address of the resources, if they are in a registry.
+	ociReference string
 }
 
 // place is where a target's deployment is, or will be.
@@ -86,11 +89,17 @@ func (h *handler) observeFacts(in *input) error {
 		if err != nil {
 			return fmt.Errorf("listing cluster groups of %s: %w", namespace, err)
 		}
+		if err := h.observeSchedules(bundle, namespace, clusters, groups); err != nil {
+			return err
+		}
 		in.facts.Clusters = append(in.facts.Clusters, clusters...)
 		in.facts.Groups = append(in.facts.Groups, groups...)
 	}
 	if in.facts.Restrictions, err = h.Restrictions.Cache().List(bundle.Namespace, labels.Everything()); err != nil {
 		return fmt.Errorf("listing GitRepoRestrictions: %w", err)
+	}
+	if in.facts.Policies, err = h.Policies.Cache().List(bundle.Namespace, labels.Everything()); err != nil {
+		return fmt.Errorf("listing Policies: %w", err)
 	}
 	if bundle.Spec.ValuesHash == "" {
 		return nil
@@ -212,6 +221,7 @@ func (h *handler) observePlaces(in *input) error {
 			return err
 		}
 		in.places[in.targets[i].Key()] = p
+		in.targets[i].DeploymentID = deployment.StableID(in.bundle, in.targets[i], p.deployment)
 	}
 	for i := range in.refusals {
 		p, err := h.place(in.bundle, in.refusals[i].Cluster, byNamespace)

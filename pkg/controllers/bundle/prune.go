@@ -14,14 +14,7 @@ import (
 
 // prune removes the deployments that are provably no longer wanted. The proof was made from caches: before it counts, it is
 // made once more from what the API server says.
-func (h *handler) prune(in *input) error {
-	verdict := target.Unwanted(in.facts, in.targets, in.refusals, in.existing, in.outside)
-	var due []target.Removal
-	for _, r := range verdict.Remove {
-		if !h.deployments.IsDeleted(r.Deployment) {
-			due = append(due, r)
-		}
-	}
+func (h *handler) prune(in *input, due []target.Removal) error {
 	if len(due) == 0 {
 		return nil
 	}

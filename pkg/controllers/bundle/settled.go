@@ -30,7 +30,7 @@ func seenAs(in *input, t target.Target, step target.Step, p *place) settled {
 	s := settled{
 		deployment: p.deployment.ResourceVersion, id: t.DeploymentID, step: step,
 		generation: in.bundle.Generation, labels: in.labels,
-		paused: t.Cluster.Spec.Paused, outside: t.Cluster.Status.Scheduled && !t.Cluster.Status.ActiveSchedule,
+		paused: t.Cluster.Spec.Paused, outside: target.OffSchedule(t.Cluster),
 		copies: p.copies.generation(), copiesDue: p.copies.due,
 	}
 	if p.secret != nil {

@@ -16,11 +16,14 @@ import (
 	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/summary"
+	"github.com/rancher/fleet/pkg/target"
 )
 
 // statusPause is how long a bundle that is under way rests between two writes of its status. That it is ready is said at
 // once.
 const statusPause = 2 * time.Second
+
+const reasonRemovalPaused = "RemovalPaused"
 
 // report writes how far the bundle is, if anything of that is new.
 func (h *handler) report(in *input, out outcome, res resources) error {
@@ -28,12 +31,18 @@ func (h *handler) report(in *input, out outcome, res resources) error {
 	want := statusOf(in, out)
 	ready, text := summary.ReadyCondition(want.Summary, "Cluster")
 	mutate := func(status *fleet.BundleStatus) {
-		want.Conditions, want.OCIReference = status.Conditions, status.OCIReference
+		want.Conditions, want.OCIReference = status.Conditions, in.ociReference
+		want.DoNotDeployMode = target.DoNotDeployMode(bundle)
 		want.ObservedGeneration, want.ResourcesSHA256Sum = bundle.Generation, res.sum
 		*status = *want.DeepCopy()
-		if ready {
+		switch {
+		case out.removalPaused != nil:
+			h.setReady(status, metav1.ConditionFalse, reasonRemovalPaused, out.removalPaused.Error())
+		case ready && out.deferredRemovals > 0:
+			h.setReady(status, metav1.ConditionTrue, "", fmt.Sprintf("removal from %d cluster(s) is waiting for a Schedule window", out.deferredRemovals))
+		case ready:
 			h.setReady(status, metav1.ConditionTrue, "", "")
-		} else {
+		default:
 			h.setReady(status, metav1.ConditionFalse, "", text)
 		}
 	}
@@ -105,6 +114,9 @@ func entriesOf(in *input, out outcome) map[types.NamespacedName]summary.Entry {
 		entry := summary.EntryOf(key.String(), p.deployment, t.DeploymentID)
 		if in.bundle.Spec.Paused || t.Cluster.Spec.Paused {
 			entry.State = summary.State(p.deployment) // what is held back makes it out of sync, and not late
+		}
+		if entry.State == fleet.WaitApplied && target.OffSchedule(t.Cluster) {
+			entry.Message = "waiting for the cluster's next Schedule window"
 		}
 		if entry.State != fleet.Ready {
 			entry.Message = cmp.Or(out.problems[key], p.blocked, entry.Message, out.plan.Place[key].Wait)

@@ -60,7 +60,7 @@ func (h *handler) writeSecret(have, want *corev1.Secret) error {
 		case have == nil:
 			written, err = h.Secrets.Create(want)
 		case deployment.IsCopy(have):
-			return fmt.Errorf("Secret %s/%s is a copy that the downstreamResources of a bundle name, and the values of this one belong there: "+
+			return fmt.Errorf("Secret %s/%s is a copy that the downstreamResources of a bundle name, or its helmSecretName, and the values of this one belong there: "+
 				"give the Secret that is copied another name, or the bundle", have.Namespace, have.Name)
 		case have.Type != want.Type:
 			return fmt.Errorf("Secret %s/%s has type %q and is somebody else's: remove it, or give the bundle another name", have.Namespace, have.Name, have.Type)

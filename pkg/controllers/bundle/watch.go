@@ -1,6 +1,7 @@
 package bundle
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -9,6 +10,8 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/config"
 	"github.com/rancher/fleet/pkg/deployment"
 	"github.com/rancher/fleet/pkg/kube"
 )
@@ -31,6 +34,14 @@ func (h *handler) watch(ctx context.Context) {
 	kube.WatchChanges(ctx, handlerName+"-namespaces", h.onNamespace, h.Namespaces)
 	kube.WatchChanges(ctx, handlerName+"-secrets", h.onSecret, h.Secrets)
 	kube.WatchChanges(ctx, handlerName+"-contents", h.onContent, h.Contents)
+	kube.WatchChanges(ctx, handlerName+"-policies", h.onPolicy, h.Policies)
+	h.Config.Subscribe(handlerName, func(context.Context, config.Config) error {
+		h.enqueueBundles("", func(b *fleet.Bundle) bool { // maxRemoved may have changed
+			ready := conditions.GetCondition(b.Status.Conditions, fleet.BundleConditionReady)
+			return ready != nil && ready.Reason == reasonRemovalPaused
+		})
+		return nil
+	})
 	h.Sources.OnChange(ctx, func(namespace, name string) { h.wakeCopies("ConfigMap", namespace, name) })
 }
 
@@ -96,16 +107,20 @@ func (h *handler) onMapping(before, now *fleet.BundleNamespaceMapping) {
 }
 
 func (h *handler) onRestriction(before, now *fleet.GitRepoRestriction) {
-	restriction := now
-	if restriction == nil {
-		restriction = before
-	}
-	bundles, err := h.Bundles.Cache().List(restriction.Namespace, labels.Everything())
+	h.enqueueBundles(cmp.Or(now, before).Namespace, func(b *fleet.Bundle) bool { return b.Labels[fleet.RepoLabel] != "" })
+}
+
+func (h *handler) onPolicy(before, now *fleet.Policy) {
+	h.enqueueBundles(cmp.Or(now, before).Namespace, func(*fleet.Bundle) bool { return true })
+}
+
+func (h *handler) enqueueBundles(namespace string, affected func(*fleet.Bundle) bool) {
+	bundles, err := h.Bundles.Cache().List(namespace, labels.Everything())
 	if err != nil {
 		return
 	}
 	for _, b := range bundles {
-		if b.Labels[fleet.RepoLabel] != "" {
+		if affected(b) {
 			h.waker.Wake(b.Namespace, b.Name, soon)
 		}
 	}
@@ -153,6 +168,7 @@ func (h *handler) onSecret(before, now *corev1.Secret) {
 		}
 	}
 	h.wakeCopies("Secret", secret.Namespace, secret.Name)
+	h.wakeCopies(accessKind, secret.Namespace, secret.Name)
 	if before != nil && deployment.IsCopy(secret) {
 		h.wakeNeeding(secret.Namespace, deployment.Copy{Kind: deployment.SecretKind, Name: secret.Name})
 	}

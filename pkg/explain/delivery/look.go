@@ -32,7 +32,8 @@ func At(facts Facts) Look {
 	for _, cluster := range facts.Clusters {
 		l.places[keyOf(cluster)] = facts.place(cluster)
 	}
-	for _, t := range l.Targets {
+	for i, t := range l.Targets {
+		l.Targets[i].DeploymentID = deployment.StableID(facts.Bundle, t, l.places[t.Key()].deployment)
 		if p := l.places[t.Key()]; p.blocked == "" {
 			if _, missing, _ := l.copies(t); missing != "" {
 				p.blocked = "downstreamResources: " + missing
@@ -48,6 +49,9 @@ func At(facts Facts) Look {
 		l.Problem = problem
 	}
 	if err := checkValues(facts.Facts); err != nil {
+		l.Problem = err
+	}
+	if err := facts.PolicyRules().Bundle(&facts.Bundle.Spec); err != nil {
 		l.Problem = err
 	}
 	if l.Content.Problem != "" {

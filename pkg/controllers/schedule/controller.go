@@ -1,0 +1,109 @@
+// Package schedule opens and closes deployment windows. It owns the status of Schedules, and status.scheduled and
+// status.activeSchedule of Clusters. It reconciles a whole namespace at a time, because Schedules can overlap.
+package schedule
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/utils/clock"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	fleetv1 "github.com/rancher/fleet/pkg/generated/controllers/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/schedule"
+)
+
+const (
+	handlerName      = "fleet-schedule"
+	workers          = 4
+	concurrentWrites = 16
+	debounce         = 100 * time.Millisecond
+	// maxDelay limits how long a change of the system clock goes unnoticed.
+	maxDelay = time.Minute
+)
+
+// Deps are the controller's dependencies.
+type Deps struct {
+	Schedules fleetv1.ScheduleController
+	Clusters  fleetv1.ClusterController
+	Groups    fleetv1.ClusterGroupController
+	Clock     clock.PassiveClock
+}
+
+type handler struct {
+	Deps
+	queue *kube.Queue
+}
+
+// Register adds the watches and returns the worker loop, which must start after the caches have synced.
+func Register(ctx context.Context, deps Deps) func(context.Context) {
+	h := &handler{Deps: deps}
+	h.queue = kube.NewQueue(handlerName, workers, time.Second, maxDelay, h.reconcile)
+	kube.WatchChanges(ctx, handlerName, func(before, now *fleet.Schedule) {
+		h.queue.Add(cmp.Or(now, before).Namespace)
+	}, deps.Schedules)
+	kube.WatchChanges(ctx, handlerName, func(before, now *fleet.ClusterGroup) {
+		if before == nil || now == nil || before.Generation != now.Generation || !maps.Equal(before.Labels, now.Labels) {
+			h.queue.AddAfter(cmp.Or(now, before).Namespace, debounce)
+		}
+	}, deps.Groups)
+	kube.WatchChanges(ctx, handlerName, func(before, now *fleet.Cluster) {
+		if before == nil || now == nil || !maps.Equal(before.Labels, now.Labels) ||
+			before.Status.Scheduled != now.Status.Scheduled || before.Status.ActiveSchedule != now.Status.ActiveSchedule {
+			h.queue.AddAfter(cmp.Or(now, before).Namespace, debounce)
+		}
+	}, deps.Clusters)
+	return h.queue.Run
+}
+
+func (h *handler) reconcile(_ context.Context, namespace string) error {
+	schedules, scheduleErr := h.Schedules.Cache().List(namespace, labels.Everything())
+	clusters, clusterErr := h.Clusters.Cache().List(namespace, labels.Everything())
+	groups, groupErr := h.Groups.Cache().List(namespace, labels.Everything())
+	if err := errors.Join(scheduleErr, clusterErr, groupErr); err != nil {
+		return err
+	}
+	now := h.Clock.Now()
+	result := schedule.Evaluate(schedules, clusters, groups, now)
+	if len(schedules) > 0 {
+		h.queue.AddAfter(namespace, min(cmp.Or(result.NextChange, now.Add(maxDelay)).Sub(now), maxDelay))
+	}
+	var writes errgroup.Group
+	writes.SetLimit(concurrentWrites)
+	for _, c := range clusters {
+		if open, scheduled := result.Open[c.Name]; c.Status.Scheduled != scheduled || c.Status.ActiveSchedule != open {
+			writes.Go(func() error { return h.updateCluster(c, scheduled, open) })
+		}
+	}
+	for _, s := range schedules {
+		writes.Go(func() error { return h.updateSchedule(s, result.Statuses[s.Name]) })
+	}
+	return writes.Wait()
+}
+
+func (h *handler) updateCluster(c *fleet.Cluster, scheduled, open bool) error {
+	_, err := kube.UpdateStatus(h.Clusters, c.Namespace, c.Name, kube.ClusterStatus, func(s *fleet.ClusterStatus) {
+		s.Scheduled, s.ActiveSchedule = scheduled, open
+	})
+	return err
+}
+
+func (h *handler) updateSchedule(s *fleet.Schedule, want fleet.ScheduleStatus) (err error) {
+	if s.DeletionTimestamp == nil {
+		status := func(s *fleet.Schedule) *fleet.ScheduleStatus { return &s.Status }
+		_, err = kube.UpdateStatus(h.Schedules, s.Namespace, s.Name, status, func(s *fleet.ScheduleStatus) { *s = want })
+	} else if i := slices.Index(s.Finalizers, names.ScheduleFinalizer); i >= 0 { // only upstream Fleet adds it
+		s = s.DeepCopy()
+		s.Finalizers = slices.Delete(s.Finalizers, i, i+1)
+		_, err = h.Schedules.Update(s)
+	}
+	return kube.IgnoreNotFound(err)
+}

@@ -1,0 +1,88 @@
+package deployment
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/target"
+)
+
+// StableID returns the ID of the existing BundleDeployment if it has the target's content, options and values, and the
+// target's ID otherwise. Upstream Fleet hashes equal options differently in several cases, and a new ID would redeploy.
+func StableID(bundle *fleet.Bundle, t target.Target, bd *fleet.BundleDeployment) string {
+	if bd == nil || bd.Spec.DeploymentID == "" || bd.Spec.DeploymentID == t.DeploymentID ||
+		bd.Spec.DeploymentID != bd.Spec.StagedDeploymentID || contentOf(bd.Spec.DeploymentID) != contentOf(t.DeploymentID) {
+		return t.DeploymentID
+	}
+	takeover := target.IsInherited(bundle) && bundle.Status.ObservedGeneration == bundle.Generation
+	have, haveErr := fingerprint(bd.Spec.Options, bd.Spec.ValuesHash, takeover)
+	want, wantErr := fingerprint(t.Options, "", takeover)
+	if haveErr != nil || wantErr != nil || have != want {
+		return t.DeploymentID
+	}
+	return bd.Spec.DeploymentID
+}
+
+// fingerprint hashes options so that empty and absent fields are equal. valuesHash is set if the values are in a Secret.
+func fingerprint(options fleet.BundleDeploymentOptions, valuesHash string, takeover bool) (string, error) {
+	o, values, err := split(options)
+	if err != nil {
+		return "", err
+	}
+	helm := *cmp.Or(o.Helm, &fleet.HelmOptions{})
+	helm.TemplateValues = nil // already rendered into the values
+	if takeover {
+		// Upstream Fleet merges these from targets differently or not at all. They take effect with the next deployment.
+		o.NamespaceLabels, o.NamespaceAnnotations, o.IgnoreOptions, o.CreateNamespace = nil, nil, nil, nil
+		o.DeleteNamespace, o.DeleteCRDResources = false, false
+		helm.MaxHistory, helm.SkipSchemaValidation, helm.DisableDependencyUpdate = 0, false, false
+	}
+	o.Helm = &helm
+	o.YAML = cmp.Or(o.YAML, &fleet.YAMLOptions{})
+	o.Kustomize = cmp.Or(o.Kustomize, &fleet.KustomizeOptions{})
+	o.IgnoreOptions = cmp.Or(o.IgnoreOptions, &fleet.IgnoreOptions{})
+	return target.DeploymentID(cmp.Or(valuesHash, Values{Current: values, Staged: values}.Hash()), o)
+}
+
+const (
+	// copiesDigestAnnotation records which CopiesGeneration an inherited downstreamResourcesGeneration stands for.
+	copiesDigestAnnotation = names.Prefix + "downstream-resources-digest"
+	// maxCounter separates upstream Fleet's counters from 53-bit digests.
+	maxCounter = 1 << 20
+)
+
+// StableGeneration returns spec.downstreamResourcesGeneration for copies with the given CopiesGeneration. Upstream Fleet
+// counts changes instead, and its count is kept until the copies change, because another number would redeploy.
+func StableGeneration(bd *fleet.BundleDeployment, digest int64) int64 {
+	if bd == nil || digest == 0 {
+		return digest
+	}
+	counter, recorded := bd.Spec.DownstreamResourcesGeneration, bd.Annotations[copiesDigestAnnotation]
+	if counter > 0 && counter < maxCounter && (recorded == "" || recorded == strconv.FormatInt(digest, 10)) {
+		return counter
+	}
+	return digest
+}
+
+func setGeneration(bd *fleet.BundleDeployment, digest int64) {
+	bd.Spec.DownstreamResourcesGeneration = StableGeneration(bd, digest)
+	delete(bd.Annotations, copiesDigestAnnotation)
+	if bd.Spec.DownstreamResourcesGeneration != digest {
+		metav1.SetMetaDataAnnotation(&bd.ObjectMeta, copiesDigestAnnotation, strconv.FormatInt(digest, 10))
+	}
+}
+
+// IsInheritedCopy reports whether upstream Fleet copied an object into a cluster namespace. Its copies are owned by a
+// BundleDeployment, and so is the values Secret.
+func IsInheritedCopy(object metav1.Object) bool {
+	if secret, ok := object.(*corev1.Secret); ok && HoldsValues(secret) {
+		return false
+	}
+	return slices.ContainsFunc(object.GetOwnerReferences(), func(owner metav1.OwnerReference) bool { return owner.Kind == "BundleDeployment" })
+}

@@ -1,0 +1,53 @@
+package target
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+)
+
+// ConfirmRemovalAnnotation on a Bundle confirms a paused removal. Its value is the token from the Ready condition.
+const ConfirmRemovalAnnotation = fleet.FleetLabelPrefix + "confirm-removal"
+
+const maxListedRemovals = 8
+
+// CheckRemovals returns an error if the verdict uninstalls a bundle from more of its deployed clusters than maxRemoved
+// allows, unless a user confirmed exactly those removals. hubLimit applies to a bundle without its own limit.
+func CheckRemovals(bundle *fleet.Bundle, hubLimit *intstr.IntOrString, verdict Verdict, deployed int) error {
+	// Deferred removals count too, or staggered windows would let any number through.
+	removals := slices.Concat(verdict.Remove, verdict.Deferred)
+	if len(removals) == 0 {
+		return nil
+	}
+	allowed, err := limit(deployed, everything, cmp.Or(bundle.Spec.RolloutStrategy, &fleet.RolloutStrategy{}).MaxRemoved, hubLimit)
+	if err != nil {
+		return fmt.Errorf("nothing is uninstalled until maxRemoved is fixed: %w", err)
+	}
+	if len(removals) <= allowed {
+		return nil
+	}
+	slices.SortFunc(removals, func(a, b Removal) int { return byKey(a.Deployment, b.Deployment) })
+	// The token covers UIDs, so a leftover annotation cannot confirm a later removal from the same clusters.
+	digest := sha256.New()
+	var clusters []string
+	for _, r := range removals {
+		digest.Write([]byte(r.Deployment.UID))
+		clusters = append(clusters, keyOf(r.Cluster).String())
+	}
+	token := fmt.Sprintf("%.6x", digest.Sum(nil))
+	if bundle.Annotations[ConfirmRemovalAnnotation] == token {
+		return nil
+	}
+	if len(clusters) > maxListedRemovals {
+		clusters = append(clusters[:maxListedRemovals], "and others (see `fleet bundle explain`)")
+	}
+	return fmt.Errorf("the bundle would be uninstalled from %d of %d clusters, but maxRemoved allows %d. Restore the targeting, or confirm with "+
+		"`kubectl annotate --overwrite -n %s bundles.fleet.cattle.io %s %s=%s`. Clusters: %s",
+		len(removals), deployed, allowed, bundle.Namespace, bundle.Name, ConfirmRemovalAnnotation, token, strings.Join(clusters, ", "))
+}
