@@ -32,10 +32,10 @@ func FuzzValuesBecomeABootstrap(f *testing.F) {
 	const ca = "-----BEGIN CERTIFICATE-----\nMIIB\n-----END CERTIFICATE-----\n"
 	f.Add("https://hub.example.com:6443", ca, "fleet-default", "ey.J0.ken", "edge", "cattle-fleet-clusters-system", "client", "env", "prod")
 	f.Add("https://hub", "", "null", "1e3", "007", "true", "0x1F", "a/b", "~")
-	f.Add("https://hub", "{{ .Release.Name }}", "yes", "{{fail `x`}}", "no", "1.0", "$(HOST)", "a", "{{ 1 }}")
-	f.Add("https://hub ", "\n---\nkind: Secret\n", " a ", " t\n", "e.d", "off", "\u2028", "k", "\"")
+	f.Add("https://hub", ca+"{{ .Release.Name }}", "yes", "{{fail `x`}}", "no", "1.0", "$(HOST)", "a", "{{ 1 }}")
+	f.Add("https://hub ", ca+"\n---\nkind: Secret\n", " a ", " t\n", "e.d", "off", "\u2028", "k", "\"")
 	f.Add("hub", "\x00", "", "", "", "", "\xff", "", "")
-	f.Add("https://hub", "a: b # c\r\n", "a", "!!binary aGk=", "&a", "*a", "|", "? k", "- v")
+	f.Add("https://hub", ca+"a: b # c\r\n", "a", "!!binary aGk=", "&a", "*a", "|", "? k", "- v")
 	f.Fuzz(func(t *testing.T, url, ca, workspace, token, tokenName, registrationNamespace, clientID, key, value string) {
 		for _, text := range []*string{&url, &ca, &workspace, &token, &tokenName, &registrationNamespace, &clientID, &key, &value} {
 			*text = strings.Map(inValues, *text)
@@ -58,7 +58,9 @@ func FuzzValuesBecomeABootstrap(f *testing.F) {
 			if len(token) >= 20 && !strings.Contains(url+tokenName, token) {
 				require.NotContains(t, err.Error(), token)
 			}
-			require.True(t, url == "" || token == "" || tokenName == "", "only what is missing is refused here, the agent knows the rest: %v", err)
+			malformed := strings.Contains(err.Error(), "apiServerURL is malformed") && strings.TrimSpace(url) != "https://hub" ||
+				strings.Contains(err.Error(), "apiServerCA is malformed") && !strings.HasPrefix(ca, pemCertificate)
+			require.True(t, url == "" || token == "" || tokenName == "" || malformed, "only missing or malformed values are refused: %v", err)
 			return
 		}
 		want, wantErr := registration.ParseValues(document)

@@ -47,7 +47,7 @@ var agentInstallRows = []row{
 	{path: "tokenName", set: "other", want: bootstrap("tokenName", "other")},
 	{path: "internal.systemNamespace", set: "other", refused: "internal.systemNamespace"},
 	{path: "internal.managedReleaseName", set: "other", refused: "internal.managedReleaseName"},
-	{path: "apiServerCA", set: `"a certificate\n"`, want: bootstrap("apiServerCA", "a certificate\n")},
+	{path: "apiServerCA", set: `"-----BEGIN CERTIFICATE-----\nMIIB\n-----END CERTIFICATE-----\n"`, want: bootstrap("apiServerCA", "-----BEGIN CERTIFICATE-----\nMIIB\n-----END CERTIFICATE-----\n")},
 	{path: "clusterNamespace", set: "fleet-default", want: bootstrap("clusterNamespace", "fleet-default")},
 	{path: "systemRegistrationNamespace", set: "other-clusters-system", want: bootstrap("systemRegistrationNamespace", "other-clusters-system")},
 	{path: "existingSecret", set: "fleet-agent-bootstrap", want: func(t *testing.T, r rendered) {

@@ -65,7 +65,7 @@ func TestDefaultConfigurationIsTheHubsOwn(t *testing.T) {
 // Whatever is rendered must be readable by the hub, and mean what the values say.
 func TestConfigurationIsReadByTheHub(t *testing.T) {
 	r := hub(`
-apiServerCA: "PEM & <text>\n"
+apiServerCA: "PEM & <text>\n-----BEGIN CERTIFICATE-----\nMIIB\n-----END CERTIFICATE-----\n"
 agentCheckinInterval: 0
 garbageCollectionInterval: 0
 agentUpgrade: {maxUnavailable: 25%, canary: {matchExpressions: [{key: a, operator: Exists}]}}
@@ -73,7 +73,7 @@ agentUpgrade: {maxUnavailable: 25%, canary: {matchExpressions: [{key: a, operato
 	parsed, warnings, err := fleetconfig.Parse(configText(t, r, names.ConfigKey), fleetconfig.Default("dev"))
 	require.NoError(t, err)
 	assert.Empty(t, warnings)
-	assert.Equal(t, "PEM & <text>\n", string(parsed.APIServerCA))
+	assert.Equal(t, "PEM & <text>\n-----BEGIN CERTIFICATE-----\nMIIB\n-----END CERTIFICATE-----\n", string(parsed.APIServerCA))
 	assert.Zero(t, parsed.AgentCheckinInterval)
 	assert.Zero(t, parsed.GarbageCollectionInterval)
 	assert.Equal(t, "25%", parsed.AgentUpgrade.MaxUnavailable.String())

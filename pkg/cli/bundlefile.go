@@ -1,23 +1,22 @@
 package cli
 
 import (
-	"bufio"
 	"bytes"
-	"errors"
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
 	"strings"
 
 	"github.com/urfave/cli/v2"
-	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
-	"sigs.k8s.io/yaml"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/content"
+	"github.com/rancher/fleet/pkg/userfile"
 )
 
 // maxInput bounds a file that somebody names: it is read into memory.
-const maxInput = 64 << 20
+const maxInput = userfile.MaxSize
 
 // readInput reads a file, or standard input.
 func readInput(c *cli.Context, file string) ([]byte, error) {
@@ -45,44 +44,63 @@ func readInput(c *cli.Context, file string) ([]byte, error) {
 	return data, nil
 }
 
-// documents are the documents of a YAML or JSON stream that have something in them.
-func documents(data []byte) ([][]byte, error) {
-	reader := utilyaml.NewYAMLReader(bufio.NewReader(bytes.NewReader(data)))
-	var all [][]byte
-	for {
-		document, err := reader.Read()
-		if errors.Is(err, io.EOF) {
-			return all, nil
-		}
-		if err != nil {
-			return nil, err
-		}
-		var content any
-		if err := yaml.Unmarshal(document, &content); err != nil {
-			return nil, err
-		}
-		if content != nil {
-			all = append(all, document)
-		}
-	}
-}
-
-// readBundleFile reads the Bundle that somebody names.
-func readBundleFile(c *cli.Context) (*fleet.Bundle, error) {
-	file := c.String(flagBundleFile)
+// readDocuments reads the documents of a file, with lists replaced by their items.
+func readDocuments(c *cli.Context, file string) ([]userfile.Document, error) {
 	data, err := readInput(c, file)
 	if err != nil {
 		return nil, err
 	}
-	all, err := documents(data)
-	switch {
-	case err != nil:
-		return nil, fmt.Errorf("%s is no YAML: %s", file, plain(err))
-	case len(all) != 1:
-		return nil, fmt.Errorf("%s has %d documents: it must be one Bundle", file, len(all))
+	documents, err := userfile.Manifests(data)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	var all []userfile.Document
+	for _, document := range documents {
+		var list struct {
+			Kind  string            `json:"kind"`
+			Items []json.RawMessage `json:"items"`
+		}
+		// The list that `fleet target -o json` prints has no kind.
+		if document.Unmarshal(&list) != nil || list.Items == nil || list.Kind != "" && !strings.HasSuffix(list.Kind, "List") {
+			all = append(all, document)
+			continue
+		}
+		for _, item := range list.Items {
+			all = append(all, userfile.Document{JSON: item, Line: document.Line})
+		}
+	}
+	return all, nil
+}
+
+// readBundleFile reads the Bundles of --bundle-file.
+func readBundleFile(c *cli.Context) ([]*fleet.Bundle, error) {
+	file := c.String(flagBundleFile)
+	documents, err := readDocuments(c, file)
+	if err != nil {
+		return nil, err
+	}
+	if len(documents) == 0 {
+		return nil, fmt.Errorf("%s contains no Bundle", file)
+	}
+	bundles := make([]*fleet.Bundle, len(documents))
+	for i, document := range documents {
+		name := file
+		if len(documents) > 1 {
+			name = fmt.Sprintf("%s (object %d)", file, i+1)
+		}
+		if bundles[i], err = decodeBundle(c, name, document); err != nil {
+			return nil, err
+		}
+	}
+	return bundles, nil
+}
+
+func decodeBundle(c *cli.Context, file string, document userfile.Document) (*fleet.Bundle, error) {
+	if size := len(document.JSON); size > content.MaxObject {
+		note(c, "Warning: %s has %d bytes, and an API server stores about %d by default: split the Bundle or compress its resources.", file, size, content.MaxObject)
 	}
 	bundle := &fleet.Bundle{}
-	strange, err := decode(all[0], bundle)
+	strange, err := document.UnmarshalStrict(bundle)
 	if err != nil {
 		return nil, fmt.Errorf("%s is no Bundle: %w", file, err)
 	}

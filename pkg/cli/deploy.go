@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 
@@ -10,7 +11,7 @@ import (
 
 	"github.com/rancher/fleet/pkg/explain/delivery"
 	"github.com/rancher/fleet/pkg/helmdeployer"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/version"
 )
 
@@ -65,16 +66,14 @@ func deploy(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if namespace := c.String(flagNamespace); namespace != "" {
-		job.Options.DefaultNamespace = namespace
-	}
+	job.Options.DefaultNamespace = cmp.Or(job.Options.DefaultNamespace, c.String(flagNamespace))
 	if account := job.Options.ServiceAccount; account != "" && c.String(flagAgentNamespace) == "" && !c.Bool(flagDryRun) {
 		return usagef("the bundle is deployed by service account %.64q of the agent's namespace: name that with --%s", account, flagAgentNamespace)
 	}
 	if c.Bool(flagDryRun) {
 		return renderOnly(c, job)
 	}
-	cfg, err := kube.UserConfig(c.String(flagKubeconfig), c.String(flagContext), "fleet/"+version.Version)
+	cfg, err := clientconfig.ForUser(c.String(flagKubeconfig), c.String(flagContext), "fleet/"+version.Version)
 	if err != nil {
 		return err
 	}
@@ -94,7 +93,7 @@ func agentNamespace(c *cli.Context) string {
 
 func renderOnly(c *cli.Context, job helmdeployer.Job) error {
 	objects, err := helmdeployer.Render(c.Context, helmdeployer.RenderInput{
-		Job: job, AgentNamespace: agentNamespace(c), KubeVersion: c.String(flagKubeVersion),
+		Job: job, AgentNamespace: agentNamespace(c), KubeVersion: c.String(flagKubeVersion), Warn: warningPrinter(c),
 	})
 	if err != nil {
 		return err
@@ -105,6 +104,10 @@ func renderOnly(c *cli.Context, job helmdeployer.Job) error {
 		list = append(list, obj.Object)
 	}
 	return printObjects(c, list)
+}
+
+func warningPrinter(c *cli.Context) func(string) {
+	return func(warning string) { note(c, "Warning: %s", warning) }
 }
 
 // noteLeftOut says what is not in a rendering without the cluster's own values.
@@ -143,6 +146,9 @@ func deployTo(c *cli.Context, cfg *rest.Config, job helmdeployer.Job) error {
 	release, err := deployer.Deploy(c.Context, job)
 	if err != nil {
 		return fmt.Errorf("deploying %s: %w", job.Name, err)
+	}
+	for _, warning := range release.Warnings {
+		warningPrinter(c)(warning)
 	}
 	told := deployed{Release: release.ID, Namespace: release.Namespace, Objects: []string{}}
 	for _, obj := range release.Objects {

@@ -61,7 +61,7 @@ func diffRelease(c *cli.Context, cfg *rest.Config, job helmdeployer.Job) error {
 		return err
 	}
 	after, err := helmdeployer.Render(c.Context, helmdeployer.RenderInput{
-		Job: job, AgentNamespace: agentNamespace(c), KubeVersion: version, APIVersions: served, Kinds: r.cluster,
+		Job: job, AgentNamespace: agentNamespace(c), KubeVersion: version, APIVersions: served, Kinds: r.cluster, Warn: warningPrinter(c),
 	})
 	if err != nil {
 		return err

@@ -2,20 +2,19 @@ package cli
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/yaml"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/content"
 	"github.com/rancher/fleet/pkg/deployment"
 	"github.com/rancher/fleet/pkg/helmdeployer"
 	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/userfile"
 )
 
 // deployInput is what a file for `fleet deploy` has in it.
@@ -29,13 +28,9 @@ type deployInput struct {
 
 // readDeployFile reads a BundleDeployment, its Content, and the Secret with its values if they are in one.
 func readDeployFile(c *cli.Context, file string) (helmdeployer.Job, error) {
-	data, err := readInput(c, file)
+	all, err := readDocuments(c, file)
 	if err != nil {
 		return helmdeployer.Job{}, err
-	}
-	all, err := documents(data)
-	if err != nil {
-		return helmdeployer.Job{}, fmt.Errorf("%s is no YAML: %s", file, plain(err))
 	}
 	in := deployInput{contents: map[string]*fleet.Content{}}
 	for _, document := range all {
@@ -51,53 +46,29 @@ func readDeployFile(c *cli.Context, file string) (helmdeployer.Job, error) {
 	return job, nil
 }
 
-// input is a document: an object, or a list of them, as `fleet target -o json` writes it.
-type input struct {
-	metav1.TypeMeta
-	Items []json.RawMessage `json:"items"`
-}
-
-func (in *deployInput) add(document []byte) error {
-	var head input
-	if err := yaml.Unmarshal(document, &head); err != nil {
-		return errors.New(plain(err))
-	}
-	if head.Kind == "" || head.Kind == "List" {
-		for _, item := range head.Items {
-			if err := in.addObject(item); err != nil {
-				return err
-			}
-		}
-		if len(head.Items) > 0 {
-			return nil
-		}
-	}
-	return in.addObject(document)
-}
-
-func (in *deployInput) addObject(document []byte) error {
+func (in *deployInput) add(document userfile.Document) error {
 	var meta metav1.TypeMeta
-	if err := yaml.Unmarshal(document, &meta); err != nil {
-		return errors.New(plain(err))
+	if err := document.Unmarshal(&meta); err != nil {
+		return err
 	}
 	switch meta.Kind {
 	case "BundleDeployment":
 		bd := &fleet.BundleDeployment{}
-		strange, err := decode(document, bd)
+		strange, err := document.UnmarshalStrict(bd)
 		if err != nil {
 			return fmt.Errorf("BundleDeployment: %w", err)
 		}
 		in.deployments, in.strange = append(in.deployments, bd), append(in.strange, strange...)
 	case "Content":
 		stored := &fleet.Content{}
-		strange, err := decode(document, stored)
+		strange, err := document.UnmarshalStrict(stored)
 		if err != nil {
 			return fmt.Errorf("Content: %w", err)
 		}
 		in.contents[stored.Name], in.strange = stored, append(in.strange, strange...)
 	case "Secret":
 		secret := &corev1.Secret{}
-		if yaml.Unmarshal(document, secret) != nil {
+		if document.Unmarshal(secret) != nil {
 			return fmt.Errorf("a Secret in it cannot be read") // the error would repeat what is in it
 		}
 		in.values = append(in.values, secret)
@@ -110,7 +81,7 @@ func (in *deployInput) addObject(document []byte) error {
 // job is the one deployment that the input has.
 func (in *deployInput) job() (job helmdeployer.Job, err error) {
 	if n := len(in.deployments); n != 1 {
-		return job, fmt.Errorf("it has %d BundleDeployments, and must have one; choose it with `fleet target --cluster NAME`", n)
+		return job, fmt.Errorf("it has %d BundleDeployments, and must have one; choose it with `fleet target --cluster NAME` and a file with one Bundle", n)
 	}
 	bd := in.deployments[0]
 	if err := validName("metadata.name of the BundleDeployment", bd.Name); err != nil {

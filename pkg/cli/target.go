@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"slices"
@@ -30,7 +31,7 @@ func targetCommand() *cli.Command {
 			"Those two tell no values.\n\n" +
 			"   fleet target -b bundle.yaml --diff\n   fleet target -b bundle.yaml --cluster edge-1 | fleet deploy -i - --dry-run",
 		Flags: append(append(workspaceFlags(), debugFlags()...), outputFlag(),
-			&cli.StringFlag{Name: flagBundleFile, Aliases: []string{"b"}, Usage: "file with one Bundle; - for standard input"},
+			&cli.StringFlag{Name: flagBundleFile, Aliases: []string{"b"}, Usage: "file with one or more Bundles; - for standard input"},
 			&cli.BoolFlag{Name: flagDumpInput, Aliases: []string{"l"}, Usage: "print what targeting rests on instead: clusters, groups, mappings, without values"},
 			&cli.StringFlag{Name: flagCluster, Usage: "only this cluster, NAME or WORKSPACE/NAME"},
 			&cli.BoolFlag{Name: flagExplain, Usage: "tell of every cluster why it gets the bundle, or why not"},
@@ -46,7 +47,7 @@ func targetBundle(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	bundle, err := readBundleFile(c)
+	bundles, err := readBundleFile(c)
 	if err != nil {
 		return err
 	}
@@ -54,32 +55,67 @@ func targetBundle(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	previews := make([]bundlePreview, len(bundles))
+	for i, bundle := range bundles {
+		if previews[i], err = previewBundle(c, h, bundle); err != nil {
+			return err
+		}
+		if len(bundles) > 1 {
+			previews[i].name = bundle.Namespace + "/" + bundle.Name
+		}
+	}
+	switch {
+	case c.Bool(flagDumpInput):
+		var objects []any
+		for _, preview := range previews {
+			objects = append(objects, inputObjects(preview.facts)...)
+		}
+		return printObjects(c, objects)
+	case c.Bool(flagExplain):
+		return explainTargets(c, previews, only)
+	case c.Bool(flagDiff):
+		return diffTargets(c, previews, only)
+	}
+	return printDeployments(c, previews, only)
+}
+
+// bundlePreview is the result of targeting one Bundle.
+type bundlePreview struct {
+	// name is empty if the file has only this Bundle.
+	name  string
+	facts delivery.Facts
+	look  delivery.Look
+}
+
+// prefix names the Bundle at the start of a message or above a table, if there are several.
+func (p bundlePreview) prefix(separator string) string {
+	if p.name == "" {
+		return ""
+	}
+	return "Bundle " + printable(p.name, maxSentence) + ":" + separator
+}
+
+func previewBundle(c *cli.Context, h *hub, bundle *fleet.Bundle) (bundlePreview, error) {
 	if bundle.Namespace == "" {
-		bundle.Namespace = h.workspace(c)
+		if bundle.Namespace = h.workspace(c); bundle.Namespace != h.chosen {
+			note(c, "Warning: Bundle %s has no metadata.namespace. This preview uses %s, but kubectl would not: set the field, or apply with -n %[2]s.",
+				bundle.Name, bundle.Namespace)
+		}
 	}
 	facts, err := readBundle(c.Context, h, bundle)
 	if err != nil {
-		return err
+		return bundlePreview{}, err
 	}
 	if c.Bool(flagDiff) {
 		readContents(c.Context, h, &facts)
 		if err := readSources(c.Context, h, &facts); err != nil {
-			return err
+			return bundlePreview{}, err
 		}
 	}
 	for _, unknown := range facts.Unknown {
 		note(c, "What is told is not complete: %s", unknown)
 	}
-	look := delivery.At(facts)
-	switch {
-	case c.Bool(flagDumpInput):
-		return printObjects(c, inputObjects(facts))
-	case c.Bool(flagExplain):
-		return explainTargets(c, look, only)
-	case c.Bool(flagDiff):
-		return diffTargets(c, look, only)
-	}
-	return printDeployments(c, look, only)
+	return bundlePreview{facts: facts, look: delivery.At(facts)}, nil
 }
 
 // checkTarget checks what was typed, and returns the cluster that was.
@@ -105,32 +141,32 @@ func (o object) means(workspace, name string) bool {
 	return o.name == "" || o.name == name && (o.workspace == "" || o.workspace == workspace)
 }
 
-func printDeployments(c *cli.Context, look delivery.Look, only object) error {
-	if look.Problem != nil {
-		return look.Problem
-	}
-	made, missing := look.Deployments(only.means)
+func printDeployments(c *cli.Context, previews []bundlePreview, only object) error {
 	var objects []any
-	if content := look.Content.Object(); content != nil && len(made) > 0 {
-		objects = append(objects, content)
+	failed := 0
+	for _, p := range previews {
+		if p.look.Problem != nil {
+			return fmt.Errorf("%s%w", p.prefix(" "), p.look.Problem)
+		}
+		made, missing := p.look.Deployments(only.means)
+		if content := p.look.Content.Object(); content != nil && len(made) > 0 {
+			objects = append(objects, content)
+		}
+		for _, bd := range made {
+			bd.APIVersion, bd.Kind = fleet.SchemeGroupVersion.String(), "BundleDeployment"
+			objects = append(objects, bd)
+		}
+		for _, err := range missing {
+			note(c, "%sNot made: %v", p.prefix(" "), err)
+		}
+		if failed += len(missing); len(made)+len(missing) == 0 {
+			note(c, "%sThe bundle targets no cluster; --%s tells why.", p.prefix(" "), flagExplain)
+		}
 	}
-	for _, bd := range made {
-		bd.APIVersion, bd.Kind = fleet.SchemeGroupVersion.String(), "BundleDeployment"
-		objects = append(objects, bd)
-	}
-	if err := printObjects(c, objects); err != nil {
+	if err := printObjects(c, objects); err != nil || failed == 0 {
 		return err
 	}
-	for _, err := range missing {
-		note(c, "Not made: %v", err)
-	}
-	switch {
-	case len(missing) > 0:
-		return fmt.Errorf("clusters that cannot be served: %d", len(missing))
-	case len(made) == 0:
-		note(c, "The bundle targets no cluster; --%s tells why.", flagExplain)
-	}
-	return nil
+	return fmt.Errorf("clusters that cannot be served: %d", failed)
 }
 
 // printObjects writes objects for programs: documents of YAML, or a list in JSON.
@@ -171,26 +207,60 @@ func inputObjects(facts delivery.Facts) []any {
 	return objects
 }
 
-func explainTargets(c *cli.Context, look delivery.Look, only object) error {
-	choices := slices.DeleteFunc(look.Choices(), func(choice delivery.Choice) bool { return !only.means(choice.Workspace, choice.Cluster) })
-	if only.name != "" && len(choices) == 0 {
+func explainTargets(c *cli.Context, previews []bundlePreview, only object) error {
+	type row struct {
+		Bundle string `json:"bundle,omitempty"`
+		delivery.Choice
+	}
+	var rows []row
+	var tables bytes.Buffer
+	for _, p := range previews {
+		choices, err := forEyes(slices.DeleteFunc(p.look.Choices(), func(choice delivery.Choice) bool { return !only.means(choice.Workspace, choice.Cluster) }))
+		if err != nil {
+			return err
+		}
+		for _, choice := range choices {
+			rows = append(rows, row{p.name, choice})
+		}
+		tables.WriteString(p.prefix("\n"))
+		if err := printChoices(&tables, choices); err != nil {
+			return err
+		}
+	}
+	if only.name != "" && len(rows) == 0 {
 		return fmt.Errorf("there is no cluster %s among those that the bundle may choose", c.String(flagCluster))
 	}
-	choices, err := forEyes(choices)
-	if err != nil {
+	return present(c, newItems(rows), func(out io.Writer) error {
+		_, err := tables.WriteTo(out)
 		return err
-	}
-	return present(c, newItems(choices), func(out io.Writer) error { return printChoices(out, choices) })
+	})
 }
 
-func diffTargets(c *cli.Context, look delivery.Look, only object) error {
-	changes := slices.DeleteFunc(look.Changes(), func(change delivery.DeploymentChange) bool { return !only.means(change.Workspace, change.Cluster) })
-	changes, err := forEyes(changes)
-	if err != nil {
+func diffTargets(c *cli.Context, previews []bundlePreview, only object) error {
+	type row struct {
+		Bundle string `json:"bundle,omitempty"`
+		delivery.DeploymentChange
+	}
+	var rows []row
+	var tables bytes.Buffer
+	for _, p := range previews {
+		changes, err := forEyes(slices.DeleteFunc(p.look.Changes(), func(change delivery.DeploymentChange) bool { return !only.means(change.Workspace, change.Cluster) }))
+		if err != nil {
+			return err
+		}
+		if p.look.Problem != nil {
+			note(c, "%sNothing changes until this is fixed: %v", p.prefix(" "), p.look.Problem)
+		}
+		for _, change := range changes {
+			rows = append(rows, row{p.name, change})
+		}
+		tables.WriteString(p.prefix("\n"))
+		if err := printChanges(&tables, changes); err != nil {
+			return err
+		}
+	}
+	return present(c, newItems(rows), func(out io.Writer) error {
+		_, err := tables.WriteTo(out)
 		return err
-	}
-	if look.Problem != nil {
-		note(c, "Nothing changes until this is mended: %v", look.Problem)
-	}
-	return present(c, newItems(changes), func(out io.Writer) error { return printChanges(out, changes) })
+	})
 }

@@ -126,14 +126,14 @@ func TestFilesThatTargetCannotUse(t *testing.T) {
 	newDeliveryHub(t)
 	for text, says := range map[string]string{
 		"":                                     "is empty",
-		"---\n":                                "it must be one Bundle",
-		"kind: Bundle\n---\nkind: Bundle\n":    "it must be one Bundle",
+		"---\n":                                "contains no Bundle",
+		"kind: Bundle\n---\nkind: Bundle\n":    "(object 1): metadata.name",
 		"kind: GitRepo\nmetadata: {name: x}\n": "it must be a Bundle",
 		"kind: Bundle\n":                       "metadata.name",
-		"kind: [":                              "is no YAML",
+		"kind: [":                              "YAML parse error",
 		"kind: Bundle\nspec: 5\n":              "is no Bundle: spec cannot be a number",
 		"kind: Bundle\nspec: {targets: 5}\n":   "is no Bundle: spec.targets cannot be a number",
-		"\xc3\x28":                             "is no YAML",
+		"\xc3\x28":                             "not valid UTF-8",
 	} {
 		file := filepath.Join(t.TempDir(), "bundle.yaml")
 		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))

@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
 
@@ -57,6 +58,7 @@ func tokenCreateCommand() *cli.Command {
 		&cli.StringSliceFlag{Name: flagClientID, Usage: "a client ID that it registers; once for each. Without it any"},
 		&cli.StringSliceFlag{Name: flagLabel, Usage: "key of a label that an agent may give to its new Cluster; once for each, '' for none. Without it any but reserved ones"},
 		&cli.BoolFlag{Name: flagApproval, Usage: "each request waits until a person approves it"},
+		&cli.StringFlag{Name: flagSystem, Value: names.DefaultSystemNamespace, Usage: "namespace of the hub's controller and its configuration"},
 	)
 	return &cli.Command{
 		Name:      "create",
@@ -90,6 +92,7 @@ func createToken(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	warnConfiguredAddress(c, h)
 	var waited error
 	if c.Bool(flagWait) {
 		var ready *fleet.ClusterRegistrationToken

@@ -67,6 +67,8 @@ func printValues(c *cli.Context) error {
 	if ready := conditions.GetCondition(token.Status.Conditions, fleet.TokenConditionReady); ready != nil && ready.Message != "" {
 		note(c, "The hub says of token %s: %s", o, ready.Message)
 	}
+	parsed, _ := registration.ParseValues(values) // invalid values are returned too
+	warnAddress(c, parsed.APIServerURL, parsed.APIServerCA)
 	_, err = c.App.Writer.Write(values)
 	return err
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode"
 
-	"sigs.k8s.io/yaml"
+	"github.com/rancher/fleet/pkg/userfile"
 )
 
 // maxDocument bounds a configuration document, in bytes; it is the API server's own bound of a ConfigMap.
@@ -23,7 +23,7 @@ func Parse(document string, base Config) (Config, []string, error) {
 		return base, nil, nil
 	}
 	var raw map[string]any
-	if err := yaml.Unmarshal([]byte(document), &raw); err != nil {
+	if err := userfile.Unmarshal([]byte(document), &raw); err != nil {
 		return base, nil, fmt.Errorf("configuration is not a YAML or JSON mapping: %s", short(err))
 	}
 	warnings := dropBadDurations(raw)

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"golang.org/x/net/http/httpproxy"
-	"sigs.k8s.io/yaml"
 
 	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/userfile"
 )
 
 // defaultNoProxy is what the chart fleet-agent lets bypass its proxy.
@@ -39,7 +39,7 @@ type envVar struct {
 // parseAgentValues reads what the values have beside those of the token. Whoever holds the token may have added to them.
 func parseAgentValues(document []byte) (agentValues, error) {
 	var v agentValues
-	if yaml.Unmarshal(document, &v) != nil {
+	if userfile.Unmarshal(document, &v) != nil {
 		// The parser's own words may repeat a piece of a value.
 		return agentValues{}, errors.New("a value has another type than the chart fleet-agent knows: agentTLSMode, proxy, noProxy and proxyCACert are texts, extraEnv is a list of variables, agent.rules one of rules")
 	}

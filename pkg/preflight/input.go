@@ -10,6 +10,7 @@ import (
 
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/registration"
+	"github.com/rancher/fleet/pkg/userfile"
 )
 
 // Kind is what an input is.
@@ -50,7 +51,9 @@ func Recognize(document []byte) (Input, error) {
 		return Input{}, errors.New("it is empty")
 	}
 	var fields map[string]any
-	if yaml.Unmarshal(document, &fields) != nil || fields == nil {
+	if err := userfile.Unmarshal(document, &fields); errors.Is(err, userfile.ErrTooLarge) {
+		return Input{}, fmt.Errorf("it is %w", err)
+	} else if err != nil || fields == nil {
 		// The parser's own words may repeat a piece of a token.
 		return Input{}, errors.New("it is no YAML or JSON mapping")
 	}

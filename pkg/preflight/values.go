@@ -14,6 +14,7 @@ import (
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/registration"
+	"github.com/rancher/fleet/pkg/userfile"
 )
 
 // checkValues looks at the values of a registration token as an agent will that is installed with them.
@@ -54,6 +55,10 @@ func (w *way) readValues(l *ledger, in Input, o Options) (registration.Bootstrap
 		l.record(CheckInput, f)
 		l.after(CheckCA, []string{CheckInput}, nil)
 		return bootstrap, more
+	}
+	if userfile.IsUTF16(in.Document) && !in.FromSecret {
+		f = doubt("the file is UTF-16, which Helm 4 cannot read",
+			"Save it as UTF-8. In PowerShell: fleet token values NAME | Out-File -Encoding utf8 values.yaml")
 	}
 	ca := w.decideCA(o)
 	around, choice := more.surroundings(hub)

@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/userfile"
 )
 
 // Keys of the bootstrap secret and of the values document of a registration token.
@@ -67,7 +68,9 @@ func ParseValues(document []byte) (Bootstrap, error) {
 		return Bootstrap{}, fmt.Errorf("key %q has %d bytes, more than the %d that are read", KeyValues, len(document), maxValues)
 	}
 	var raw map[string]any
-	if yaml.Unmarshal(document, &raw) != nil {
+	if err := userfile.Unmarshal(document, &raw); errors.Is(err, userfile.ErrTooLarge) {
+		return Bootstrap{}, fmt.Errorf("key %q is %w", KeyValues, err)
+	} else if err != nil {
 		// The parser's own words may repeat a piece of the token.
 		return Bootstrap{}, fmt.Errorf("key %q is not a YAML mapping", KeyValues)
 	}

@@ -11,6 +11,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/target/sandbox"
+	"github.com/rancher/fleet/pkg/userfile"
 )
 
 // valuesKey holds the bundle's own values in its values Secret. Those of a target are under the target's name.
@@ -93,6 +94,9 @@ func readValues(document []byte) (map[string]any, error) {
 
 // readYAML reads a document of any kind. Whole numbers are int64, as in the API.
 func readYAML(document []byte) (any, error) {
+	if err := userfile.Check(document); err != nil {
+		return nil, fmt.Errorf("reading YAML: %w", bounded(err))
+	}
 	encoded, err := yaml.YAMLToJSON(document)
 	if err != nil {
 		return nil, fmt.Errorf("reading YAML: %w", bounded(err))

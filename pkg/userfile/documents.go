@@ -36,7 +36,7 @@ func Documents(data []byte) ([]Document, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := Check(text); err != nil {
+	if err := new(Budget).check(text, split); err != nil {
 		return nil, err
 	}
 	var documents []Document

@@ -2,6 +2,7 @@ package userfile
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -50,16 +51,30 @@ type Budget struct {
 
 // Check is like the function Check, and counts the file towards the budget.
 func (b *Budget) Check(data []byte) error {
-	if b.size += len(data); b.size > MaxSize {
-		return fmt.Errorf("%w: more than %d MiB", ErrTooLarge, MaxSize>>20)
-	}
 	if IsUTF16(data) {
 		var err error
 		if data, err = fromUTF16(data); err != nil {
 			return err
 		}
 	}
-	for _, document := range split(data) {
+	before := *b
+	err := b.check(data, splitStrictly)
+	if err == nil || errors.Is(err, ErrTooLarge) {
+		return err
+	}
+	// Documents is more lenient than a YAML parser, so count what it would read.
+	*b = before
+	return cmp.Or(b.check(data, split), err)
+}
+
+// splitter yields documents with the number of their first line.
+type splitter func([]byte) iter.Seq2[int, []byte]
+
+func (b *Budget) check(data []byte, documents splitter) error {
+	if b.size += len(data); b.size > MaxSize {
+		return fmt.Errorf("%w: more than %d MiB", ErrTooLarge, MaxSize>>20)
+	}
+	for _, document := range documents(data) {
 		entries := countEntries(document)
 		if entries > MaxDocumentEntries && !b.LargeDocuments {
 			return fmt.Errorf("%w: a document has more than %d list and mapping entries; split it", ErrTooLarge, MaxDocumentEntries)
@@ -68,7 +83,7 @@ func (b *Budget) Check(data []byte) error {
 			return fmt.Errorf("%w: more than %d list and mapping entries", ErrTooLarge, MaxEntries)
 		}
 	}
-	return b.checkAliases(data)
+	return b.checkAliases(documents(data))
 }
 
 // countEntries returns an upper bound: punctuation inside strings counts too.
@@ -87,10 +102,9 @@ func countEntries(text []byte) (entries int) {
 	return entries
 }
 
-func (b *Budget) checkAliases(text []byte) error {
+func (b *Budget) checkAliases(documents iter.Seq2[int, []byte]) error {
 	anchors := map[string]bool{}
-	sizes := map[*yamlv3.Node]int{}
-	for line, document := range split(text) {
+	for line, document := range documents {
 		for name := range namesAfter(document, '&') {
 			if anchors[string(name)] = true; len(anchors) > MaxDocumentEntries {
 				return fmt.Errorf("%w: more than %d YAML anchors", ErrTooLarge, MaxDocumentEntries)
@@ -100,8 +114,7 @@ func (b *Budget) checkAliases(text []byte) error {
 		if !refersTo(document, anchors) || jsonValues(document) != nil {
 			continue
 		}
-		clear(sizes)
-		if err := b.measureDocument(document, sizes); err != nil {
+		if err := b.measureDocument(document); err != nil {
 			return syntaxError(err, line)
 		}
 		if b.aliasSize > MaxAliasSize {
@@ -138,7 +151,8 @@ func namesAfter(text []byte, indicator byte) iter.Seq[[]byte] {
 	}
 }
 
-func (b *Budget) measureDocument(document []byte, sizes map[*yamlv3.Node]int) error {
+func (b *Budget) measureDocument(document []byte) error {
+	sizes := map[*yamlv3.Node]int{}
 	decoder := yamlv3.NewDecoder(bytes.NewReader(bytes.ToValidUTF8(document, []byte("x"))))
 	for {
 		var root yamlv3.Node

@@ -11,18 +11,23 @@ import (
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 )
 
-// Objects returns the Kubernetes objects of a manifest file, with Lists replaced by their items. Documents that have neither
-// apiVersion nor kind are returned as skipped, and the caller must report them. One field without the other is an error.
-func Objects(data []byte) (objects []*unstructured.Unstructured, skipped []Document, err error) {
+// Manifests is Documents for a file that could be given to kubectl, which terminates the last line. That changes a block scalar
+// at the end of the file.
+func Manifests(data []byte) ([]Document, error) {
 	text, err := Text(data)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	// kubectl terminates the last line, which changes a block scalar at the end of the file.
 	if !bytes.HasSuffix(text, []byte("\n")) {
 		text = append(slices.Clip(text), '\n')
 	}
-	documents, err := Documents(text)
+	return Documents(text)
+}
+
+// Objects returns the Kubernetes objects of a manifest file, with Lists replaced by their items. Documents that have neither
+// apiVersion nor kind are returned as skipped, and the caller must report them. One field without the other is an error.
+func Objects(data []byte) (objects []*unstructured.Unstructured, skipped []Document, err error) {
+	documents, err := Manifests(data)
 	if err != nil {
 		return nil, nil, err
 	}

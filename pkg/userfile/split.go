@@ -35,6 +35,24 @@ func split(text []byte) iter.Seq2[int, []byte] {
 	}
 }
 
+// splitStrictly splits only where every YAML parser starts a document, and leaves nothing out.
+func splitStrictly(text []byte) iter.Seq2[int, []byte] {
+	return func(yield func(int, []byte) bool) {
+		start, first := 0, 1
+		end, number := 0, 1
+		for line := range bytes.Lines(text) {
+			if len(line) > 3 && bytes.HasPrefix(line, []byte("---")) && line[3] <= ' ' {
+				if !yield(first, text[start:end]) {
+					return
+				}
+				start, first = end, number
+			}
+			end, number = end+len(line), number+1
+		}
+		yield(first, text[start:])
+	}
+}
+
 // cutMarker removes the marker from a line that starts or ends a document.
 func cutMarker(line []byte) (rest []byte, found bool) {
 	if !bytes.HasPrefix(line, []byte("---")) && !bytes.HasPrefix(line, []byte("...")) {

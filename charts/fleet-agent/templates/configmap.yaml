@@ -1,6 +1,6 @@
 {{- $labels := dict }}
 {{- range $key, $value := .Values.labels }}
-{{- $_ := set $labels $key (toString $value) }}
+{{- $_ := set $labels $key (include "fleet-agent.labelValue" (list (print "labels." $key) $value)) }}
 {{- end }}
 {{- $config := dict "labels" $labels "clientID" (default "" .Values.clientID) "agentTLSMode" (default "system-store" .Values.agentTLSMode) }}
 {{- with .Values.garbageCollectionInterval }}

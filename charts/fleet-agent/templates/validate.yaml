@@ -20,6 +20,7 @@
 {{- if not .Values.apiServerURL }}
 {{- fail (printf "value apiServerURL is empty: it is the address of the hub's API server, such as https://hub.example.com:6443. %s. Is it empty there too, then set apiServerURL of the hub's chart fleet" $hint) }}
 {{- end }}
+{{- include "fleet-agent.validateAPIServer" . }}
 {{- if not .Values.tokenName }}
 {{- fail (printf "value tokenName is empty: it is the name of a ClusterRegistrationToken. %s" $hint) }}
 {{- end }}

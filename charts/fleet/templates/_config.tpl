@@ -22,6 +22,7 @@ controller's default holds. */}}
 {{- $_ := set $config "agentImagePullPolicy" (default "" .Values.agentImage.imagePullPolicy) -}}
 {{- $_ := set $config "systemDefaultRegistry" (include "fleet.registry" .) -}}
 {{- $_ := set $config "imagePullSecrets" (default list ((.Values.global).cattle).imagePullSecrets) -}}
+{{- include "fleet.validateAPIServer" . -}}
 {{- $_ := set $config "apiServerURL" (default "" .Values.apiServerURL) -}}
 {{- $_ := set $config "apiServerCA" (b64enc (default "" .Values.apiServerCA)) -}}
 {{- $_ := set $config "agentTLSMode" (default "system-store" .Values.agentTLSMode) -}}
@@ -58,7 +59,7 @@ controller's default holds. */}}
 {{- $from := default dict .Values.bootstrap -}}
 {{- $labels := dict -}}
 {{- range $key, $value := $from.clusterLabels -}}
-{{- $_ := set $labels $key (toString $value) -}}
+{{- $_ := set $labels $key (include "fleet.labelValue" (list (print "bootstrap.clusterLabels." $key) $value)) -}}
 {{- end -}}
 {{- $keys := list "namespace" "agentNamespace" "repo" "secret" "branch" "paths" -}}
 {{- $bootstrap := include "fleet.texts" (dict "from" $from "keys" $keys) | fromJson -}}

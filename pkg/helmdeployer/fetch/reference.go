@@ -4,10 +4,14 @@ import (
 	"fmt"
 	"net/url"
 	"path"
+	"regexp"
 	"strings"
 
 	"helm.sh/helm/v3/pkg/registry"
 )
+
+// tagBeforeDigest is removed before pulling, because Helm's client would prefer the tag.
+var tagBeforeDigest = regexp.MustCompile(`:[^:/@]*@`)
 
 // pinned reports whether an OCI reference has a tag or a digest.
 func pinned(ref string) bool {
@@ -18,7 +22,7 @@ func pinned(ref string) bool {
 // resolveReference returns the reference to pull, with a tag or digest. The version may be a constraint.
 func resolveReference(client *registry.Client, ref, version string) (string, error) {
 	if pinned(ref) {
-		return ref, checkPinned(client, ref, version)
+		return tagBeforeDigest.ReplaceAllString(ref, "@"), checkPinned(client, ref, version)
 	}
 	if isExact(version) {
 		return ref + ":" + version, nil

@@ -33,7 +33,10 @@ func (b *Bundle) readPlain(files []content.File) (templates []content.File, err 
 		switch base := path.Base(file.Name); {
 		case isTemplate(file.Name):
 			templates, found = append(templates, file), true
-		case isBundleFile(base), isBelow(file.Name, separate):
+		case isBundleFile(base):
+			// A folder that only groups other bundles is an empty release, as in upstream Fleet.
+			found = found || base != file.Name
+		case isBelow(file.Name, separate):
 		case isBelow(file.Name, charts):
 			b.skipped = append(b.skipped, file)
 		case isKustomization(base):

@@ -41,6 +41,9 @@ func load(kubeconfig, context string) (*rest.Config, error) {
 		}
 		return cfg, nil
 	}
+	if err := checkFiles(kubeconfig); err != nil {
+		return nil, err
+	}
 	raw, err := clientcmd.LoadFromFile(kubeconfig)
 	if err != nil {
 		return nil, fmt.Errorf("kubeconfig %s: %w", kubeconfig, err)
@@ -140,5 +143,5 @@ func UserContexts(kubeconfig string) []string {
 func userConfig(kubeconfig, context string) clientcmd.ClientConfig {
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
 	rules.ExplicitPath = kubeconfig
-	return clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, &clientcmd.ConfigOverrides{CurrentContext: context})
+	return clientcmd.NewNonInteractiveDeferredLoadingClientConfig(checkedRules{rules}, &clientcmd.ConfigOverrides{CurrentContext: context})
 }

@@ -11,6 +11,8 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
+
+	"github.com/rancher/fleet/pkg/userfile"
 )
 
 // MaxKubeconfig is the largest kubeconfig that is read, in bytes. It is what fits into a Secret.
@@ -110,7 +112,14 @@ func decodeKubeconfig(data []byte) (*clientcmdapi.Config, error) {
 	case len(data) > MaxKubeconfig:
 		return nil, fmt.Errorf("kubeconfig: it has %d bytes, at most %d are read", len(data), MaxKubeconfig)
 	}
-	raw, err := clientcmd.Load(data)
+	var raw *clientcmdapi.Config
+	err := userfile.Check(data)
+	if errors.Is(err, userfile.ErrTooLarge) {
+		return nil, fmt.Errorf("kubeconfig: %w", err)
+	}
+	if err == nil {
+		raw, err = clientcmd.Load(data)
+	}
 	if err != nil {
 		// The decoder's own words may quote the line that it stumbled over, and with it a token.
 		return nil, errors.New("kubeconfig: it cannot be read as YAML or JSON of kind Config, apiVersion v1")
