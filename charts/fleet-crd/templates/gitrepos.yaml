@@ -696,6 +696,9 @@ spec:
                     description: Told to the agent, but not applied yet.
                     type: integer
                 type: object
+              syncedInputs:
+                description: A digest of the inputs of the last successful sync.
+                type: string
               updateGeneration:
                 description: The forceSyncGeneration that was read last.
                 format: int64

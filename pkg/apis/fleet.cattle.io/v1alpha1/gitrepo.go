@@ -161,4 +161,6 @@ type GitRepoStatus struct {
 	LastSyncedImageScanTime metav1.Time `json:"lastSyncedImageScanTime,omitempty"`
 	// When the repository was asked for changes last.
 	LastPollingTime metav1.Time `json:"lastPollingTriggered,omitempty"`
+	// A digest of the inputs of the last successful sync.
+	SyncedInputs string `json:"syncedInputs,omitempty"`
 }
