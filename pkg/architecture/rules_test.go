@@ -14,7 +14,7 @@ type rule struct {
 }
 
 // wired are the folders of pkg/ that are not pure. Whatever package is new is pure, until it is listed here.
-const wired = `^~/pkg/(kube|ocistorage|desired|helmdeployer|bundlereader|preflight|controllers|agent|cli|generated|codegen)(/|$)`
+const wired = `^~/pkg/(kube|ocistorage|desired|helmdeployer|bundlereader|preflight|controllers|agent|cli|generated|codegen|git|statusmetrics)(/|$)`
 
 var rules = []rule{
 	{
@@ -81,13 +81,21 @@ var rules = []rule{
 	},
 	{
 		// CVE-2022-31249, CVE-2022-43756, CVE-2025-23390, CVE-2022-24817: what others write must not become a command.
-		name: "programs", from: `^~`, forbid: `^os/exec(\.|$)|^syscall\.(Exec|ForkExec|StartProcess)$|^os\.StartProcess$|^github\.com/go-git/`,
-		because: "the product starts no program and reads no git, so that no address, name or credential of others reaches one",
+		name: "programs", from: `^~`, except: `^~/pkg/git/gittest$`, forbid: `^os/exec(\.|$)|^syscall\.(Exec|ForkExec|StartProcess)$|^os\.StartProcess$`,
+		because: "the product starts no program, so that no address, name or credential of others reaches one",
+	},
+	{
+		name: "git", from: `^~`, except: `^~/pkg/git$`, forbid: `^github\.com/go-git/`, allow: `/plumbing/format/gitignore`,
+		because: "only pkg/git reads repositories, with its limits and URL checks",
+	},
+	{
+		name: "git transports", from: `^~/pkg/git$`, forbid: `^github\.com/go-git/go-git/v5(/plumbing/transport/(file|client))?$`,
+		because: "go-git's default transports read local repositories and start programs",
 	},
 	{
 		// CVE-2026-44937: who is asked by anybody has to bear what anybody sends.
 		name: "servers", from: `^~`, except: `^~/pkg/kube/process$`, forbid: `^net/http\.(Server\{\}|ListenAndServe|ListenAndServeTLS|Serve|ServeTLS)$|^sigs\.k8s\.io/controller-runtime`,
-		because: "the one server is that of metrics and health, which kube builds: there are no webhooks",
+		because: "kube builds the servers for metrics, health and Git webhooks, with their timeouts",
 	},
 	{
 		name: "test helpers", from: `^~`, except: `^~/pkg/.*test$`, forbid: `^~/pkg/.*test$`,

@@ -1,0 +1,113 @@
+package git
+
+import (
+	"context"
+	"io/fs"
+	"sync"
+	"time"
+
+	"github.com/sirupsen/logrus"
+)
+
+const (
+	// linger is how long an unused checkout is kept for other readers that learned of the same commit.
+	linger = 15 * time.Second
+	// downloadsPerOrigin protects a server from a burst. A server that hangs delays only its own repositories.
+	downloadsPerOrigin = 8
+)
+
+// Cache downloads a commit once for all readers that use the same URL and credentials.
+type Cache struct {
+	client *Client
+
+	mu      sync.Mutex
+	entries map[cacheKey]*cacheEntry
+}
+
+type cacheKey struct {
+	remote Key
+	commit string
+}
+
+type cacheEntry struct {
+	origin string
+	// slots is shared by all entries of the origin.
+	slots   chan struct{}
+	readers int
+	cancel  context.CancelFunc
+
+	done     chan struct{}
+	checkout *Checkout
+	err      error
+}
+
+// NewCache returns an empty cache.
+func NewCache(client *Client) *Cache {
+	return &Cache{client: client, entries: map[cacheKey]*cacheEntry{}}
+}
+
+// Read calls read with the files of a commit. They are valid until read returns.
+func (c *Cache) Read(ctx context.Context, remote Remote, commit string, read func(fs.FS) error) error {
+	key := cacheKey{remote.Key(), commit}
+	entry := c.acquire(key, remote)
+	select {
+	case <-ctx.Done():
+		c.release(key, entry)
+		return ctx.Err()
+	case <-entry.done:
+	}
+	if entry.err != nil {
+		c.release(key, entry)
+		return entry.err
+	}
+	defer time.AfterFunc(linger, func() { c.release(key, entry) })
+	return read(entry.checkout.FS())
+}
+
+func (c *Cache) acquire(key cacheKey, remote Remote) *cacheEntry {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	entry := c.entries[key]
+	if entry == nil {
+		ctx, cancel := context.WithCancel(context.Background())
+		origin := remote.Origin()
+		entry = &cacheEntry{origin: origin, slots: c.slotsOf(origin), cancel: cancel, done: make(chan struct{})}
+		c.entries[key] = entry
+		go c.hold(ctx, entry, remote, key.commit)
+	}
+	entry.readers++
+	return entry
+}
+
+func (c *Cache) slotsOf(origin string) chan struct{} {
+	for _, entry := range c.entries {
+		if entry.origin == origin {
+			return entry.slots
+		}
+	}
+	return make(chan struct{}, downloadsPerOrigin)
+}
+
+// hold downloads the commit, and deletes it when the last reader has left.
+func (c *Cache) hold(ctx context.Context, entry *cacheEntry, remote Remote, commit string) {
+	entry.slots <- struct{}{}
+	entry.checkout, entry.err = c.client.Checkout(ctx, remote, commit)
+	<-entry.slots
+	close(entry.done)
+	if entry.err != nil {
+		return
+	}
+	<-ctx.Done()
+	if err := entry.checkout.Close(); err != nil {
+		logrus.Warnf("Deleting a Git checkout: %v", err)
+	}
+}
+
+func (c *Cache) release(key cacheKey, entry *cacheEntry) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if entry.readers--; entry.readers == 0 {
+		entry.cancel()
+		delete(c.entries, key)
+	}
+}

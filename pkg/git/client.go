@@ -1,0 +1,112 @@
+// Package git lists and checks out untrusted Git repositories over HTTP(S), SSH and the Git protocol. It starts no
+// program, reads no local repository or Git configuration, and limits the size and duration of every operation.
+package git
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"time"
+
+	"github.com/go-git/go-git/v5/plumbing/protocol/packp"
+)
+
+// Defaults of a Client.
+const (
+	DefaultListTimeout     = 30 * time.Second
+	DefaultCheckoutTimeout = 5 * time.Minute
+	DefaultMaxBytes        = 1 << 30
+	DefaultMaxFiles        = 100_000
+)
+
+const (
+	// maxObjectBytes limits a single file, because go-git holds one in memory.
+	maxObjectBytes = 100 << 20
+	// maxRefsBytes limits the list of references: about 500,000 of them.
+	maxRefsBytes = 32 << 20
+)
+
+// Classes of failures, for errors.Is.
+var (
+	ErrAuth        = errors.New("authentication failed")
+	ErrNotFound    = errors.New("not found")
+	ErrUnavailable = errors.New("server unavailable")
+	ErrTooLarge    = errors.New("repository too large")
+)
+
+// Client talks to Git servers. The zero value uses the defaults, and is safe for concurrent use.
+type Client struct {
+	ListTimeout, CheckoutTimeout time.Duration
+	// MaxBytes limits the uncompressed size of a checkout, and MaxFiles its files and directories. Submodules count.
+	MaxBytes int64
+	MaxFiles int
+	// Dir is where checkouts are stored; the system's temporary directory if empty.
+	Dir string
+	// Proxy selects the proxy for a URL; the environment does if it is nil. ProxyCA is trusted for https proxies only.
+	Proxy   func(*url.URL) (*url.URL, error)
+	ProxyCA []byte
+
+	tokens tokenCache
+}
+
+// session is one conversation with git-upload-pack: the references, then at most one packfile.
+type session interface {
+	AdvertisedReferencesContext(context.Context) (*packp.AdvRefs, error)
+	UploadPack(context.Context, *packp.UploadPackRequest) (*packp.UploadPackResponse, error)
+	io.Closer
+}
+
+func (c *Client) open(ctx context.Context, remote Remote) (session, error) {
+	endpoint, err := parseURL(remote.URL)
+	if err != nil {
+		return nil, err
+	}
+	switch endpoint.Protocol {
+	case "ssh":
+		return c.openSSH(ctx, remote, endpoint)
+	case "git":
+		return c.openDaemon(ctx, endpoint)
+	default:
+		return c.openHTTP(ctx, remote, endpoint)
+	}
+}
+
+// run gives an operation its deadline and puts the remote's URL into its error.
+func run(ctx context.Context, remote Remote, timeout time.Duration, operation func(context.Context) error) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	defer func() {
+		// The parsers read what any server sends. One repository must not crash the process for all others.
+		if r := recover(); r != nil {
+			err = fmt.Errorf("malformed response: %v", r)
+		}
+		if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			err = fmt.Errorf("%w: timed out after %s", ErrUnavailable, timeout)
+		}
+		if err != nil {
+			err = fmt.Errorf("%s: %w", Redact(remote.URL), classify(err))
+		}
+	}()
+	return operation(ctx)
+}
+
+func (c *Client) maxBytes() int64 { return cmp.Or(c.MaxBytes, DefaultMaxBytes) }
+
+func (c *Client) maxFiles() int { return cmp.Or(c.MaxFiles, DefaultMaxFiles) }
+
+// limitedReader is io.LimitedReader, except that exceeding the limit is an error instead of the end of the data.
+type limitedReader struct {
+	io.Reader
+	limit, read int64
+}
+
+func (r *limitedReader) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
+	if r.read += int64(n); r.read > r.limit {
+		return 0, fmt.Errorf("%w: the server sent more than %d bytes", ErrTooLarge, r.limit)
+	}
+	return n, err
+}

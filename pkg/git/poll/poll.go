@@ -1,0 +1,316 @@
+// Package poll resolves branches and tags to commits. It queries each remote once for all subscribers that share its URL
+// and credentials, and backs off from remotes and hosts that fail.
+package poll
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"sync"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/util/flowcontrol"
+
+	"github.com/rancher/fleet/pkg/git"
+)
+
+const (
+	jitter = 0.1
+	// After a failure, the delay doubles from minBackoff to maxBackoff.
+	minBackoff = 5 * time.Second
+	maxBackoff = 5 * time.Minute
+	// expectInterval is how often a remote is queried while an announced commit is not visible.
+	expectInterval = 2 * time.Second
+	// queryRate and queryBurst limit the queries to one remote, however many webhooks arrive.
+	queryRate  = 2
+	queryBurst = 10
+	// queriesPerHost limits concurrent queries. sshd starts dropping connections at ten.
+	queriesPerHost = 8
+
+	never = time.Duration(math.MaxInt64)
+)
+
+// Subscription describes what one subscriber follows.
+type Subscription struct {
+	Remote git.Remote
+	Ref    git.Ref
+	// Interval is the time between polls. With 0, the commit is only looked up on request.
+	Interval time.Duration
+	// Refresh requests an immediate lookup whenever it changes.
+	Refresh string
+	// Expect is a commit that a webhook announced. The lookup is repeated until it is visible or ExpectUntil has passed.
+	Expect      string
+	ExpectUntil time.Time
+	// Known is the commit that a new subscriber without an Interval starts with, instead of a lookup.
+	Known string
+}
+
+// Result is the outcome of the latest lookup. It is zero while a requested lookup is pending.
+type Result struct {
+	Commit string
+	Err    error
+	// Missed is an announced commit that never became visible.
+	Missed string
+}
+
+// Options connect a Poller to its surroundings. The callbacks must not block or call the Poller.
+type Options struct {
+	List func(context.Context, git.Remote) (git.Refs, error)
+	// Changed is called when a subscriber's Result has changed.
+	Changed func(key string)
+	// Observe is called for every lookup of a subscriber.
+	Observe func(key string, took time.Duration, err error)
+}
+
+// Poller polls remotes until its context is done.
+type Poller struct {
+	ctx     context.Context
+	options Options
+
+	mu          sync.Mutex
+	subscribers map[string]*subscriber
+	remotes     map[git.Key]*remote
+	hosts       map[string]*host
+}
+
+type subscriber struct {
+	Subscription
+	remote *remote
+	result Result
+	// after is the number of the last query that started before the subscription, and may be out of date for it.
+	after int
+}
+
+type remote struct {
+	git.Remote
+	key         git.Key
+	host        *host
+	subscribers map[string]*subscriber
+	wake        chan struct{}
+	stop        context.CancelFunc
+	queries     int
+	backoff     time.Duration
+	unavailable bool
+}
+
+type host struct {
+	remotes   int
+	slots     chan struct{}
+	backoff   time.Duration
+	notBefore time.Time
+}
+
+// New returns a Poller without subscribers.
+func New(ctx context.Context, options Options) *Poller {
+	return &Poller{ctx: ctx, options: options, subscribers: map[string]*subscriber{}, remotes: map[git.Key]*remote{}, hosts: map[string]*host{}}
+}
+
+// Subscribe creates or updates the subscription of key and returns its latest result. It never blocks on the network.
+func (p *Poller) Subscribe(key string, s Subscription) Result {
+	if commit, ok := s.Ref.Pinned(); ok {
+		p.Unsubscribe(key)
+		return Result{Commit: commit}
+	}
+	remoteKey := s.Remote.Key()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	old := p.subscribers[key]
+	if old != nil && old.remote.key != remoteKey {
+		p.remove(key)
+	} else if old != nil && old.Ref == s.Ref && old.Refresh == s.Refresh {
+		// Only a shorter interval needs to interrupt the current wait.
+		if s.Interval > 0 && s.Interval < old.delay() {
+			old.remote.queryNow()
+		}
+		old.Interval = s.Interval
+		return old.result
+	}
+	if time.Now().After(s.ExpectUntil) {
+		s.Expect = ""
+	}
+	r := p.remoteFor(remoteKey, s.Remote)
+	added := &subscriber{Subscription: s, remote: r, after: r.queries}
+	p.subscribers[key], r.subscribers[key] = added, added
+	if old == nil && s.Interval == 0 && s.Known != "" {
+		added.result.Commit = s.Known
+		return added.result
+	}
+	r.queryNow()
+	return Result{}
+}
+
+func (r *remote) queryNow() {
+	select {
+	case r.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Unsubscribe removes the subscription of key, if there is one.
+func (p *Poller) Unsubscribe(key string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.remove(key)
+}
+
+func (p *Poller) remove(key string) {
+	s := p.subscribers[key]
+	if s == nil {
+		return
+	}
+	r := s.remote
+	delete(p.subscribers, key)
+	delete(r.subscribers, key)
+	if len(r.subscribers) > 0 {
+		return
+	}
+	r.stop()
+	delete(p.remotes, r.key)
+	if r.host.remotes--; r.host.remotes == 0 {
+		delete(p.hosts, r.Origin())
+	}
+}
+
+func (p *Poller) remoteFor(key git.Key, target git.Remote) *remote {
+	if r := p.remotes[key]; r != nil {
+		return r
+	}
+	h := p.hosts[target.Origin()]
+	if h == nil {
+		h = &host{slots: make(chan struct{}, queriesPerHost)}
+		p.hosts[target.Origin()] = h
+	}
+	h.remotes++
+	ctx, stop := context.WithCancel(p.ctx)
+	r := &remote{Remote: target, key: key, host: h, subscribers: map[string]*subscriber{}, wake: make(chan struct{}, 1), stop: stop}
+	p.remotes[key] = r
+	go p.run(ctx, r)
+	return r
+}
+
+func (p *Poller) run(ctx context.Context, r *remote) {
+	limiter := flowcontrol.NewTokenBucketRateLimiter(queryRate, queryBurst)
+	for delay := never; ; delay = p.nextDelay(r) {
+		select {
+		case <-ctx.Done():
+			return
+		case <-r.wake:
+		case <-time.After(delay):
+			if !p.mayProbe(r) {
+				continue
+			}
+		}
+		if limiter.Wait(ctx) == nil {
+			p.query(ctx, r)
+		}
+	}
+}
+
+// mayProbe lets one remote per backoff period try a host that is unavailable. Remotes that work are never held back, so
+// one broken repository cannot slow down its neighbors.
+func (p *Poller) mayProbe(r *remote) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !r.unavailable {
+		return true
+	}
+	if time.Now().Before(r.host.notBefore) {
+		return false
+	}
+	r.host.backoff = doubled(r.host.backoff)
+	r.host.notBefore = time.Now().Add(r.host.backoff)
+	return true
+}
+
+func doubled(backoff time.Duration) time.Duration { return min(max(2*backoff, minBackoff), maxBackoff) }
+
+func (p *Poller) nextDelay(r *remote) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delay := never
+	for _, s := range r.subscribers {
+		delay = min(delay, s.delay())
+	}
+	if delay > never/2 { // jitter would overflow
+		return never
+	}
+	return wait.Jitter(max(delay, r.backoff), jitter)
+}
+
+// delay is how soon the subscriber needs another lookup. Failed queries are retried even without polling.
+func (s *subscriber) delay() time.Duration {
+	delay := never
+	switch {
+	case s.Expect != "":
+		delay = expectInterval
+	case errors.Is(s.result.Err, git.ErrUnavailable):
+		delay = minBackoff
+	case s.result.Err != nil:
+		delay = maxBackoff
+	}
+	if s.Interval > 0 {
+		return min(delay, s.Interval)
+	}
+	return delay
+}
+
+func (p *Poller) query(ctx context.Context, r *remote) {
+	r.host.slots <- struct{}{}
+	p.mu.Lock()
+	r.queries++
+	select {
+	case <-r.wake: // this query serves everyone who has asked so far
+	default:
+	}
+	p.mu.Unlock()
+	began := time.Now()
+	refs, err := p.options.List(ctx, r.Remote)
+	took := time.Since(began)
+	<-r.host.slots
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if ctx.Err() != nil {
+		return
+	}
+	r.record(err)
+	for key, s := range r.subscribers {
+		if s.after == r.queries || (s.result.Commit != "" && s.delay() == never) {
+			continue
+		}
+		changed := s.update(refs, err)
+		p.options.Observe(key, took, s.result.Err)
+		if changed {
+			p.options.Changed(key)
+		}
+	}
+}
+
+// record adjusts the backoff: the host's if it did not answer, the remote's own if it refused.
+func (r *remote) record(err error) {
+	r.unavailable = errors.Is(err, git.ErrUnavailable)
+	if !r.unavailable {
+		r.host.backoff, r.host.notBefore = 0, time.Time{}
+	}
+	if err == nil || r.unavailable {
+		r.backoff = 0
+	} else {
+		r.backoff = doubled(r.backoff)
+	}
+}
+
+func (s *subscriber) update(refs git.Refs, err error) (changed bool) {
+	old := s.result
+	s.result = Result{Err: err, Missed: old.Missed}
+	if err == nil {
+		s.result.Commit, s.result.Err = refs.Resolve(s.Ref)
+	}
+	if s.Expect == s.result.Commit {
+		s.Expect = ""
+	} else if s.Expect != "" && time.Now().After(s.ExpectUntil) {
+		s.result.Missed, s.Expect = s.Expect, ""
+	}
+	return old.Commit != s.result.Commit || old.Missed != s.result.Missed || fmt.Sprint(old.Err) != fmt.Sprint(s.result.Err)
+}

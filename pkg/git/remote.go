@@ -1,0 +1,114 @@
+package git
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"path"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/go-git/go-git/v5/plumbing/transport"
+)
+
+// Remote is a repository with the credentials and trust settings to read it.
+type Remote struct {
+	URL string
+	// Username and Password are for HTTP(S). A Password without a Username is a token, and is sent as the user name.
+	Username, Password string
+	GitHubApp          GitHubApp
+	// CABundle is trusted in addition to the system's root certificates.
+	CABundle              []byte
+	InsecureSkipTLSVerify bool
+
+	SSHPrivateKey, KnownHosts []byte
+	InsecureSkipHostKeyCheck  bool
+}
+
+// Key identifies a Remote. Only remotes with equal keys may share results.
+type Key [sha256.Size]byte
+
+// Key covers every field, so that nothing is shared across credentials or trust settings.
+func (r Remote) Key() Key { return sha256.Sum256(fmt.Appendf(nil, "%#v", r)) }
+
+// Origin returns the scheme, host and port, or "" if the URL is invalid.
+func (r Remote) Origin() string {
+	endpoint, err := parseURL(r.URL)
+	if err != nil {
+		return ""
+	}
+	return endpoint.Protocol + "://" + address(endpoint)
+}
+
+var defaultPorts = map[string]int{"http": 80, "https": 443, "ssh": 22, "git": 9418}
+
+func address(endpoint *transport.Endpoint) string {
+	port := cmp.Or(endpoint.Port, defaultPorts[endpoint.Protocol])
+	return net.JoinHostPort(strings.ToLower(strings.Trim(endpoint.Host, "[]")), strconv.Itoa(port))
+}
+
+// SplitURL returns the host and path of a repository URL, or the reason why it cannot be used.
+func SplitURL(raw string) (host, repoPath string, err error) {
+	endpoint, err := parseURL(raw)
+	if err != nil {
+		return "", "", err
+	}
+	return endpoint.Host, endpoint.Path, nil
+}
+
+// parseURL never repeats the URL in an error: it may contain a password.
+func parseURL(raw string) (*transport.Endpoint, error) {
+	const fix = "use https://host/path, ssh://user@host/path or user@host:path"
+	endpoint, err := transport.NewEndpoint(strings.TrimSpace(raw))
+	switch {
+	case err != nil:
+		return nil, errors.New("invalid URL; " + fix)
+	case endpoint.Protocol == "file", endpoint.Host == "file":
+		return nil, errors.New("local paths and file:// URLs are not allowed; " + fix)
+	case defaultPorts[endpoint.Protocol] == 0, endpoint.Host == "", strings.HasPrefix(endpoint.Path, ":"):
+		return nil, errors.New("unsupported URL; " + fix)
+	case strings.HasPrefix(endpoint.Path, "-"), strings.ContainsAny(endpoint.Path, "?#"),
+		strings.ContainsFunc(endpoint.Host+endpoint.Path, unicode.IsControl):
+		return nil, errors.New("the URL's path must not start with a dash, or contain a query, fragment or control character")
+	}
+	endpoint.Path = strings.TrimRight(endpoint.Path, "/")
+	return endpoint, nil
+}
+
+// Redact removes the user name, password and query from a URL, valid or not. Each of them may be a token.
+func Redact(raw string) string {
+	scheme, rest, found := strings.Cut(raw, "://")
+	if !found {
+		return raw
+	}
+	rest, _, _ = strings.Cut(rest[strings.LastIndex(rest, "@")+1:], "?")
+	return scheme + "://" + rest
+}
+
+// submodule returns the remote for a URL in .gitmodules. It keeps the credentials only on the same origin.
+func (r Remote) submodule(raw string) (Remote, error) {
+	if strings.HasPrefix(raw, "./") || strings.HasPrefix(raw, "../") {
+		raw = resolveRelative(strings.TrimSpace(r.URL), raw)
+	}
+	if _, err := parseURL(raw); err != nil {
+		return Remote{}, err
+	}
+	anonymous := Remote{URL: raw, CABundle: r.CABundle}
+	if anonymous.Origin() != r.Origin() {
+		return anonymous, nil
+	}
+	r.URL = raw
+	return r, nil
+}
+
+func resolveRelative(parent, relative string) string {
+	if u, err := url.Parse(parent); err == nil && u.Host != "" {
+		return u.JoinPath(relative).String()
+	}
+	colon := strings.LastIndex(parent, ":")
+	return parent[:colon+1] + path.Join(parent[colon+1:], relative)
+}
