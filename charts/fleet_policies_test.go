@@ -18,7 +18,7 @@ import (
 
 // policies are those of the chart.
 var policies = []string{
-	"fleet-agent-lease", "fleet-agent-status", "fleet-bundle-copies", "fleet-bundle-mapping", "fleet-cluster-annotations", "fleet-cluster-kubeconfig", "fleet-cluster-namespace", "fleet-controller-tokens", names.RegistrationPolicy,
+	"fleet-agent-lease", "fleet-agent-status", "fleet-bundle-copies", "fleet-bundle-mapping", "fleet-cluster-annotations", "fleet-cluster-kubeconfig", "fleet-cluster-namespace", "fleet-controller-tokens", "fleet-gitrepo-secrets", names.RegistrationPolicy,
 }
 
 // namesOf are the names of all objects of a kind.
@@ -76,11 +76,10 @@ func TestPoliciesKnowTheHubOfTheirInstallation(t *testing.T) {
 	for _, name := range policies {
 		policy := find[*admissionv1.ValidatingAdmissionPolicy](t, r, "", name)
 		require.Len(t, policy.Spec.MatchConditions, 1)
-		operator := "!="
+		want := "request.userInfo.username != 'system:serviceaccount:my-system:fleet-controller' &&"
 		if name == "fleet-controller-tokens" {
-			operator = "=="
+			want = "request.userInfo.username in ['system:serviceaccount:my-system:fleet-controller', 'system:serviceaccount:my-system:gitjob'] &&"
 		}
-		want := "request.userInfo.username " + operator + " 'system:serviceaccount:my-system:fleet-controller' &&"
 		assert.True(t, strings.HasPrefix(policy.Spec.MatchConditions[0].Expression, want), "%s: %s", name, policy.Spec.MatchConditions[0].Expression)
 	}
 	tokens := find[*admissionv1.ValidatingAdmissionPolicy](t, r, "", "fleet-controller-tokens")

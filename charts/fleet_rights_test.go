@@ -63,6 +63,8 @@ func TestBindingsBindTheirOwnAccountOnly(t *testing.T) {
 		"cattle-fleet-clusters-system Role fleet-controller-mint":  "cattle-fleet-system/fleet-controller",
 		"cattle-fleet-agents-system Role fleet-controller-mint":    "cattle-fleet-system/fleet-controller",
 		"cattle-fleet-clusters-system Role fleet-provenance-probe": "cattle-fleet-clusters-system/fleet-provenance-probe",
+		"cluster ClusterRole gitjob":                               "cattle-fleet-system/gitjob",
+		"cattle-fleet-system Role gitjob":                          "cattle-fleet-system/gitjob",
 	}, bound)
 }
 

@@ -25,12 +25,12 @@ func all(probes ...probe) probe {
 	}
 }
 
-// deployment returns the only Deployment of a rendering.
+// deployment returns the only Deployment of a rendering besides gitjob.
 func deployment(t *testing.T, r rendered) *appsv1.Deployment {
 	t.Helper()
 	var found []*appsv1.Deployment
 	for _, object := range r.objects {
-		if d, ok := object.(*appsv1.Deployment); ok {
+		if d, ok := object.(*appsv1.Deployment); ok && d.Name != "gitjob" {
 			found = append(found, d)
 		}
 	}
@@ -111,7 +111,7 @@ func configText(t *testing.T, r rendered, key string) string {
 	t.Helper()
 	var found []*corev1.ConfigMap
 	for _, object := range r.objects {
-		if c, ok := object.(*corev1.ConfigMap); ok {
+		if c, ok := object.(*corev1.ConfigMap); ok && c.Name != "known-hosts" {
 			found = append(found, c)
 		}
 	}

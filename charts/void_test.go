@@ -42,7 +42,7 @@ func TestValuesThatNothingActsOnAreMarkedVoid(t *testing.T) {
 	require.True(t, found)
 	section, _, _ = strings.Cut(section, "\n## ")
 
-	void := map[string]bool{"controller.reconciler.workers.gitrepo": true}
+	void := map[string]bool{"controller.reconciler.workers.imagescan": true}
 	for _, line := range strings.Split(section, "\n") {
 		if cells := strings.Split(line, "|"); len(cells) > 3 && strings.Contains(cells[3], "not acted on yet") {
 			for _, key := range regexp.MustCompile("`([^`]*)`").FindAllStringSubmatch(cells[1], -1) {
@@ -50,7 +50,7 @@ func TestValuesThatNothingActsOnAreMarkedVoid(t *testing.T) {
 			}
 		}
 	}
-	require.Greater(t, len(void), 2, "the table of the contract was found")
+	require.Greater(t, len(void), 1, "the table of the contract was found")
 	for key := range void {
 		key = strings.Replace(key, "agentWorkers.", "agent.reconciler.workers.", 1)
 		comment, known := comments[key]

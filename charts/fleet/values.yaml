@@ -54,7 +54,7 @@ noProxy: 127.0.0.0/8,10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,.svc,.cluster.local
 # CA of an https proxy, as PEM text; the system's roots hold beside it. It says nothing of the servers behind the proxy.
 proxyCACert: ""
 
-# Deadline for a look at a Git server. Void yet.
+# Time limit for looking up a branch or tag on a Git server.
 gitClientTimeout: 30s
 
 # The hub registers itself as cluster "local". Not with Rancher, which makes that Cluster itself.
@@ -70,7 +70,7 @@ bootstrap:
   # Labels of the local Cluster, beside name=local.
   clusterLabels: {}
   # A GitRepo that is made in the local workspace: its URL, the secret to read it with, a branch, and comma separated
-  # paths. This version has no controller that deploys it.
+  # paths.
   repo: ""
   secret: ""
   branch: master
@@ -144,21 +144,21 @@ tolerations: []
 affinity: {}
 priorityClassName: ""
 
-# limits and requests hold for every container; a key named like a container (fleetController) replaces them for it,
-# and {} there means none. fleetCleanup, fleetAgentmanagement, gitjob and helmops are void: we have no such containers.
+# limits and requests hold for every container; a key named like a container (fleetController, gitjob) replaces them for it,
+# and {} there means none. fleetCleanup, fleetAgentmanagement and helmops are void: we have no such containers.
 resources: {}
 
-# Labels and annotations for a Deployment and its pods, by Deployment: fleetController. Others are void. The labels
+# Labels and annotations for a Deployment and its pods, by Deployment: fleetController, gitjob. Others are void. The labels
 # that the chart sets itself cannot be changed.
 extraLabels:
   fleetController: {}
 extraAnnotations:
   fleetController: {}
 
-# Environment variables for the controller, as in a pod. One that the chart sets too replaces the chart's.
+# Environment variables for the controller and gitjob, as in a pod. One that the chart sets too replaces the chart's.
 extraEnv: []
 
-# Metrics on port 8080, with Service monitoring-fleet-controller.
+# Metrics on port 8080, with Service monitoring-fleet-controller, and on port 8081 with Service monitoring-gitjob.
 metrics:
   enabled: true
 
@@ -177,7 +177,7 @@ leaderElection:
   renewDeadline: 25s
 
 controller:
-  # How many controllers there are, of which one works. 0 where it runs by other means.
+  # How many controllers there are, of which one works. 0 where it runs by other means; gitjob then has no Pods either.
   replicas: 1
   registrationTokenTTL:
     # true refuses ClusterRegistrationTokens without a TTL.
@@ -185,7 +185,6 @@ controller:
   reconciler:
     # How many objects of a kind are worked on at once.
     workers:
-      # Void yet.
       gitrepo: "50"
       bundle: "50"
       bundledeployment: "50"
@@ -213,15 +212,35 @@ agent:
     retryPeriod: 10s
     renewDeadline: 25s
 
-# Void: the controller is one process, there is no such Deployment, Job or container.
 gitops:
+  # false stops reconciling GitRepos and receiving webhooks. Their Bundles stay.
   enabled: true
+  # Void: GitRepos need no periodic resync.
   syncPeriod: 2h
-gitjob:
-  replicas: 1
+
 helmops:
+  # false stops reconciling HelmOps. Their Bundles stay.
   enabled: true
+  # Void: the HelmOp controller runs in the gitjob Deployment.
   replicas: 1
+
+# The Deployment that reads Git and Helm repositories. It exists if gitops or helmops is enabled.
+gitjob:
+  # One replica syncs; all of them receive webhooks.
+  replicas: 1
+  # Limit for the uncompressed size of a commit, including submodules.
+  maxRepoSize: 1Gi
+  # Limit for the files and directories of a commit.
+  maxRepoFiles: 100000
+  # Time limit for each of downloading a commit, building its Bundles and storing them.
+  syncTimeout: 5m
+
+# true accepts any SSH host key, unless a GitRepo's Secret has known_hosts.
+insecureSkipHostKeyChecks: false
+# known_hosts lines, in addition to those for GitHub, GitLab, Bitbucket and Azure DevOps.
+additionalKnownHosts: []
+
+# Void: there is no such Deployment, Job or container.
 imagescan:
   enabled: false
 shards: []
@@ -229,5 +248,3 @@ migrations:
   clusterRegistrationCleanup: true
   gitrepoJobsCleanup: true
   gitrepoHelmURLRegexMigration: true
-insecureSkipHostKeyChecks: false
-additionalKnownHosts: []

@@ -416,6 +416,337 @@ spec:
       kind: Group
 status: {}
 ---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: gitjob
+  namespace: cattle-fleet-system
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: gitjob
+rules:
+- apiGroups:
+  - fleet.cattle.io
+  resources:
+  - gitrepos
+  - helmops
+  verbs:
+  - get
+  - list
+  - watch
+  - update
+  - patch
+- apiGroups:
+  - fleet.cattle.io
+  resources:
+  - gitrepos/status
+  - helmops/status
+  verbs:
+  - update
+  - patch
+- apiGroups:
+  - fleet.cattle.io
+  resources:
+  - bundles
+  verbs:
+  - get
+  - list
+  - watch
+  - create
+  - update
+  - patch
+  - delete
+- apiGroups:
+  - fleet.cattle.io
+  resources:
+  - bundledeployments
+  - gitreporestrictions
+  - policies
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
+  - fleet.cattle.io
+  resources:
+  - imagescans
+  verbs:
+  - list
+  - delete
+- apiGroups:
+  - ""
+  resources:
+  - secrets
+  verbs:
+  - get
+  - list
+  - watch
+  - create
+  - update
+  - delete
+- apiGroups:
+  - ""
+  resources:
+  - events
+  verbs:
+  - create
+  - patch
+- apiGroups:
+  - apiextensions.k8s.io
+  resourceNames:
+  - gitrepos.fleet.cattle.io
+  - helmops.fleet.cattle.io
+  resources:
+  - customresourcedefinitions
+  verbs:
+  - get
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: gitjob
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: gitjob
+subjects:
+- kind: ServiceAccount
+  name: gitjob
+  namespace: cattle-fleet-system
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: gitjob
+  namespace: cattle-fleet-system
+rules:
+- apiGroups:
+  - ""
+  resources:
+  - configmaps
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
+  - coordination.k8s.io
+  resources:
+  - leases
+  verbs:
+  - create
+- apiGroups:
+  - coordination.k8s.io
+  resourceNames:
+  - fleet-gitops-leader-election-shard
+  resources:
+  - leases
+  verbs:
+  - get
+  - update
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: gitjob
+  namespace: cattle-fleet-system
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: gitjob
+subjects:
+- kind: ServiceAccount
+  name: gitjob
+  namespace: cattle-fleet-system
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  labels:
+    app: gitjob
+    fleet.cattle.io/shard-default: "true"
+    fleet.cattle.io/shard-id: ""
+  name: gitjob
+  namespace: cattle-fleet-system
+spec:
+  replicas: 1
+  selector:
+    matchLabels:
+      app: gitjob
+  strategy: {}
+  template:
+    metadata:
+      labels:
+        app: gitjob
+        fleet.cattle.io/shard-default: "true"
+        fleet.cattle.io/shard-id: ""
+    spec:
+      containers:
+      - args:
+        - gitjob
+        - --git-client-timeout=30s
+        - --sync-timeout=5m
+        - --max-repo-size=1Gi
+        - --max-repo-files=100000
+        command:
+        - fleet
+        env:
+        - name: NAMESPACE
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.namespace
+        - name: POD_NAME
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.name
+        - name: CATTLE_ELECTION_LEASE_DURATION
+          value: 30s
+        - name: CATTLE_ELECTION_RENEW_DEADLINE
+          value: 25s
+        - name: CATTLE_ELECTION_RETRY_PERIOD
+          value: 10s
+        - name: FLEET_AGENT_ELECTION_LEASE_DURATION
+          value: 30s
+        - name: FLEET_AGENT_ELECTION_RENEW_DEADLINE
+          value: 25s
+        - name: FLEET_AGENT_ELECTION_RETRY_PERIOD
+          value: 10s
+        - name: FLEET_AGENT_REPLICA_COUNT
+          value: "1"
+        - name: FLEET_REGISTRATION_TOKEN_TTL_REQUIRED
+          value: "false"
+        - name: FLEET_PROPAGATE_DEBUG_SETTINGS_TO_AGENTS
+          value: "true"
+        - name: FLEET_DEBUG_DISABLE_SECURITY_CONTEXT
+          value: "false"
+        - name: GITREPO_RECONCILER_WORKERS
+          value: "50"
+        - name: BUNDLE_RECONCILER_WORKERS
+          value: "50"
+        - name: BUNDLEDEPLOYMENT_RECONCILER_WORKERS
+          value: "50"
+        - name: CLUSTER_RECONCILER_WORKERS
+          value: "50"
+        - name: CLUSTERGROUP_RECONCILER_WORKERS
+          value: "50"
+        - name: IMAGESCAN_RECONCILER_WORKERS
+          value: "50"
+        - name: SCHEDULE_RECONCILER_WORKERS
+          value: "50"
+        - name: CONTENT_RECONCILER_WORKERS
+          value: "50"
+        - name: HTTP_PROXY
+          value: http://proxy.example.com:3128
+        - name: HTTPS_PROXY
+          value: http://proxy.example.com:3128
+        - name: NO_PROXY
+          value: 127.0.0.0/8,.svc
+        image: registry.example.com/rancher/fleet:dev
+        imagePullPolicy: IfNotPresent
+        livenessProbe:
+          httpGet:
+            path: /healthz
+            port: metrics
+          initialDelaySeconds: 10
+          periodSeconds: 20
+          timeoutSeconds: 5
+        name: gitjob
+        ports:
+        - containerPort: 8080
+          name: webhook
+          protocol: TCP
+        - containerPort: 8081
+          name: metrics
+          protocol: TCP
+        readinessProbe:
+          httpGet:
+            path: /readyz
+            port: metrics
+          periodSeconds: 5
+          timeoutSeconds: 5
+        resources: {}
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          privileged: false
+          readOnlyRootFilesystem: true
+        volumeMounts:
+        - mountPath: /tmp
+          name: tmp
+      nodeSelector:
+        kubernetes.io/os: linux
+      priorityClassName: rancher-critical
+      securityContext:
+        runAsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
+      serviceAccountName: gitjob
+      tolerations:
+      - effect: NoSchedule
+        key: cattle.io/os
+        operator: Equal
+        value: linux
+      - effect: NoSchedule
+        key: node-role.kubernetes.io/control-plane
+        operator: Exists
+      volumes:
+      - emptyDir: {}
+        name: tmp
+status: {}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  labels:
+    app: gitjob
+  name: monitoring-gitjob
+  namespace: cattle-fleet-system
+spec:
+  ports:
+  - name: metrics
+    port: 8081
+    protocol: TCP
+    targetPort: metrics
+  selector:
+    app: gitjob
+status:
+  loadBalancer: {}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: gitjob
+  namespace: cattle-fleet-system
+spec:
+  ports:
+  - name: http-80
+    port: 80
+    protocol: TCP
+    targetPort: 8080
+  selector:
+    app: gitjob
+status:
+  loadBalancer: {}
+---
+apiVersion: v1
+data:
+  known_hosts: |
+    bitbucket.org ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIIazEu89wgQZ4bqs3d63QSMzYVa0MuJ2e2gKTKqu+UUO
+    github.com,[ssh.github.com]:443 ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl
+    gitlab.com ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAfuCHKVTjquxvt6CM6tdG4SLp1Btn/nOeHHE5UOzRdf
+    ssh.dev.azure.com,vs-ssh.visualstudio.com ssh-rsa AAAAB3NzaC1yc2EAAAADAQABAAABAQC7Hr1oTWqNqOlzGJOfGJ4NakVyIzf1rXYd4d7wo6jBlkLvCA4odBlL0mDUyZ0/QUfTTqeu+tm22gOsv+VrVTMk6vwRU75gY/y9ut5Mb3bR5BV58dKXyq9A9UeB5Cakehn5Zgm6x1mKoVyf+FFn26iYqXJRgzIZZcZ5V6hrE0Qg39kZm4az48o0AUbf6Sp4SLdvnuMa2sVNwHBboS7EJkm57XQPVU3/QpyNLHbWDdzwtrlS+ez30S3AdYhLKEOxAG8weOnyrtLJAUen9mTkol8oII1edf7mWWbWVf0nBmly21+nZcmCTISQBtdcyPaEno7fFQMDD26/s0lfKob4Kw8H
+kind: ConfigMap
+metadata:
+  name: known-hosts
+  namespace: cattle-fleet-system
+---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -598,8 +929,9 @@ metadata:
 spec:
   failurePolicy: Fail
   matchConditions:
-  - expression: request.userInfo.username == 'system:serviceaccount:cattle-fleet-system:fleet-controller'
-      && object.?type.orValue('') == 'kubernetes.io/service-account-token'
+  - expression: request.userInfo.username in ['system:serviceaccount:cattle-fleet-system:fleet-controller',
+      'system:serviceaccount:cattle-fleet-system:gitjob'] && object.?type.orValue('')
+      == 'kubernetes.io/service-account-token'
     name: token-by-the-hub
   matchConstraints:
     resourceRules:
@@ -617,6 +949,9 @@ spec:
     message: the hub makes no Secret with a token of an account in this namespace
     messageExpression: '''the hub makes no Secret with a token of an account in namespace
       '' + request.namespace'
+    reason: Forbidden
+  - expression: request.userInfo.username != 'system:serviceaccount:cattle-fleet-system:gitjob'
+    message: gitjob may not write ServiceAccount token Secrets
     reason: Forbidden
 status: {}
 ---
@@ -807,7 +1142,8 @@ spec:
   failurePolicy: Fail
   matchConditions:
   - expression: request.userInfo.username != 'system:serviceaccount:cattle-fleet-system:fleet-controller'
-      && (object.?spec.?helmOpOptions.?helmOpSecretName.orValue('') != '' || object.?spec.?downstreamResources.orValue([]).exists(r,
+      && (object.?spec.?helmOpOptions.?helmOpSecretName.orValue('') != '' || dyn(object).?spec.?helmSecretName.orValue('')
+      != '' && dyn(object).spec.helmSecretName != null || object.?spec.?downstreamResources.orValue([]).exists(r,
       r.?kind.orValue('') != 'ConfigMap') || object.?spec.?targets.orValue([]).exists(t,
       t.?downstreamResources.orValue([]).exists(r, r.?kind.orValue('') != 'ConfigMap')))
     name: uses-secrets
@@ -822,15 +1158,16 @@ spec:
       - UPDATE
       resources:
       - bundles
+      - helmops
   validations:
   - expression: authorizer.group('').resource('secrets').namespace(request.namespace).check('get').allowed()
       || variables.same
     message: spec.downstreamResources or spec.helmOpOptions names Secrets, which the
       sender may not read
     messageExpression: '''downstreamResources of the spec or of a target has Secrets
-      copied to clusters, or spec.helmOpOptions.helmOpSecretName has one shown to
-      the server of a chart, and '' + request.userInfo.username + '' may not read
-      the Secrets of namespace '' + request.namespace'
+      copied to clusters, or spec.helmSecretName or spec.helmOpOptions.helmOpSecretName
+      has one shown to the server of a chart, and '' + request.userInfo.username +
+      '' may not read the Secrets of namespace '' + request.namespace'
     reason: Forbidden
   variables:
   - expression: 'request.operation == ''UPDATE'' && has(oldObject.spec) ? dyn(oldObject.spec)
@@ -853,6 +1190,87 @@ metadata:
   name: fleet-bundle-copies
 spec:
   policyName: fleet-bundle-copies
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: fleet-gitrepo-secrets
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: request.userInfo.username != 'system:serviceaccount:cattle-fleet-system:fleet-controller'
+      && !authorizer.group('').resource('secrets').namespace(request.namespace).check('get').allowed()
+    name: cannot-read-secrets
+  matchConstraints:
+    resourceRules:
+    - apiGroups:
+      - fleet.cattle.io
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      - UPDATE
+      resources:
+      - gitrepos
+  validations:
+  - expression: '!(''clientSecretName'' in variables.set) || !(variables.redirected
+      || ''clientSecretName'' in variables.changed) || authorizer.group('''').resource(''secrets'').namespace(request.namespace).name(object.spec.clientSecretName).check(''use'').allowed()
+      || authorizer.group('''').resource(''secrets'').namespace(request.namespace).name(object.spec.clientSecretName).check(''get'').allowed()'
+    message: 'spec.clientSecretName sends a Secret to a server: to set it, or to change
+      the URL or TLS settings, you need the verb get or use on that Secret'
+    reason: Forbidden
+  - expression: '!(''helmSecretName'' in variables.set) || !(variables.redirected
+      || ''helmSecretName'' in variables.changed) || authorizer.group('''').resource(''secrets'').namespace(request.namespace).name(object.spec.helmSecretName).check(''use'').allowed()
+      || authorizer.group('''').resource(''secrets'').namespace(request.namespace).name(object.spec.helmSecretName).check(''get'').allowed()'
+    message: 'spec.helmSecretName sends a Secret to a server: to set it, or to change
+      the URL or TLS settings, you need the verb get or use on that Secret'
+    reason: Forbidden
+  - expression: '!(''helmSecretNameForPaths'' in variables.set) || !(variables.redirected
+      || ''helmSecretNameForPaths'' in variables.changed) || authorizer.group('''').resource(''secrets'').namespace(request.namespace).name(object.spec.helmSecretNameForPaths).check(''use'').allowed()
+      || authorizer.group('''').resource(''secrets'').namespace(request.namespace).name(object.spec.helmSecretNameForPaths).check(''get'').allowed()'
+    message: 'spec.helmSecretNameForPaths sends a Secret to a server: to set it, or
+      to change the URL or TLS settings, you need the verb get or use on that Secret'
+    reason: Forbidden
+  - expression: variables.copies == variables.copied && (!variables.copies || variables.changed.all(key,
+      key in ['paused', 'forceSyncGeneration', 'pollingInterval', 'disablePolling'])
+      && oldObject.metadata.?labels.orValue({}) == object.metadata.?labels.orValue({}))
+    message: 'the annotation fleet.cattle.io/allow-secret-copies lets a repository
+      copy Secrets to clusters: to change it, or the spec or labels of a GitRepo that
+      has it, you need permission to get Secrets in this namespace'
+    reason: Forbidden
+  variables:
+  - expression: 'request.operation == ''UPDATE'' && has(oldObject.spec) ? dyn(oldObject.spec)
+      : dyn({})'
+    name: oldSpec
+  - expression: 'has(object.spec) ? dyn(object.spec) : dyn({})'
+    name: newSpec
+  - expression: '[dyn(null), dyn(''''), dyn(false), dyn([])]'
+    name: empty
+  - expression: variables.newSpec.filter(key, !(variables.newSpec[key] in variables.empty))
+    name: set
+  - expression: variables.set.filter(key, !(key in variables.oldSpec) || variables.oldSpec[key]
+      != variables.newSpec[key]) + variables.oldSpec.filter(key, !(key in variables.set)
+      && !(variables.oldSpec[key] in variables.empty))
+    name: changed
+  - expression: variables.changed.exists(key, key in ['repo', 'helmRepoURLRegex',
+      'caBundle', 'insecureSkipTLSVerify'])
+    name: redirected
+  - expression: object.metadata.?annotations[?'fleet.cattle.io/allow-secret-copies'].orValue('')
+      == 'true'
+    name: copies
+  - expression: request.operation == 'UPDATE' && oldObject.metadata.?annotations[?'fleet.cattle.io/allow-secret-copies'].orValue('')
+      == 'true'
+    name: copied
+status: {}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: fleet-gitrepo-secrets
+spec:
+  policyName: fleet-gitrepo-secrets
   validationActions:
   - Deny
 ---

@@ -30,6 +30,7 @@ identities:
   - {name: tenant-edit, at: hub, about: "a person who may write clusters, bundles, tokens and Secrets of a workspace (rules below, given by the test)"}
   - {name: tenant-admin, at: hub, about: "a person who may do everything in a workspace (rules below, given by the test)"}
   - {name: hub, at: hub, about: the hub's controller}
+  - {name: gitjob, at: hub, about: the GitRepo and HelmOp controllers}
 
 groups:
   importers: [import, import-granted, import-used]
@@ -178,6 +179,36 @@ rules:
       - get,list,watch validatingadmissionpolicies.admissionregistration.k8s.io fleet-registration
       - get,list,watch validatingadmissionpolicybindings.admissionregistration.k8s.io fleet-registration
       - get deployments.apps fleet-controller
+  gitjob:
+    everywhere:
+      - get,list,patch,update,watch gitrepos.fleet.cattle.io
+      - get,list,patch,update,watch helmops.fleet.cattle.io
+      - patch,update gitrepos.fleet.cattle.io/status
+      - patch,update helmops.fleet.cattle.io/status
+      - create,delete,get,list,patch,update,watch bundles.fleet.cattle.io
+      - get,list,watch bundledeployments.fleet.cattle.io
+      - get,list,watch gitreporestrictions.fleet.cattle.io
+      - get,list,watch policies.fleet.cattle.io
+      - delete,list imagescans.fleet.cattle.io
+      - create,delete,get,list,update,watch secrets
+      - create,patch events
+      - get customresourcedefinitions.apiextensions.k8s.io gitrepos.fleet.cattle.io,helmops.fleet.cattle.io
+    system:
+      - get,list,patch,update,watch gitrepos.fleet.cattle.io
+      - get,list,patch,update,watch helmops.fleet.cattle.io
+      - patch,update gitrepos.fleet.cattle.io/status
+      - patch,update helmops.fleet.cattle.io/status
+      - create,delete,get,list,patch,update,watch bundles.fleet.cattle.io
+      - get,list,watch bundledeployments.fleet.cattle.io
+      - get,list,watch gitreporestrictions.fleet.cattle.io
+      - get,list,watch policies.fleet.cattle.io
+      - delete,list imagescans.fleet.cattle.io
+      - create,delete,get,list,update,watch secrets
+      - create,patch events
+      - get customresourcedefinitions.apiextensions.k8s.io gitrepos.fleet.cattle.io,helmops.fleet.cattle.io
+      - get,list,watch configmaps
+      - create leases.coordination.k8s.io
+      - get,update leases.coordination.k8s.io fleet-gitops-leader-election-shard
 
 requests:
   # The import account: it asks, and looks at what it asked for.
@@ -411,3 +442,10 @@ requests:
   - {who: [hub], mayNot: [get], what: customresourcedefinitions.apiextensions.k8s.io, where: [everywhere], name: contents.fleet.cattle.io}
   - {who: [hub], mayNot: [create, patch, delete], what: validatingadmissionpolicies.admissionregistration.k8s.io, where: [everywhere], name: any}
   - {who: [hub], mayNot: [create, patch], what: certificatesigningrequests.certificates.k8s.io, where: [everywhere], name: any}
+
+  # gitjob turns repositories into Bundles, and takes no part in registration.
+  - {section: The gitjob Deployment, who: [gitjob], may: [get, list, create, update, delete], what: bundles.fleet.cattle.io, where: [workspace], name: any}
+  - {who: [gitjob], mayNot: [get, list, create, patch, delete], what: clusters.fleet.cattle.io, where: [workspace], name: own-cluster}
+  - {who: [gitjob], mayNot: [create, update, patch, delete], what: bundledeployments.fleet.cattle.io, where: [own], name: any}
+  - {who: [gitjob], mayNot: [create], what: serviceaccounts/token, where: [system, registration, agents], name: default}
+  - {who: [gitjob], mayNot: [update, patch, delete], what: leases.coordination.k8s.io, where: [system], name: fleet-controller-lock}

@@ -77,6 +77,7 @@ func newApp(out, errOut io.Writer) *cli.App {
 		Commands: []*cli.Command{
 			controllerCommand(),
 			agentCommand(),
+			gitJobCommand(),
 			clusterCommand(),
 			tokenCommand(),
 			registrationCommand(),

@@ -5,7 +5,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
-	"github.com/rancher/fleet/pkg/registration"
+	"github.com/rancher/fleet/pkg/safetext"
 )
 
 // What of an agent's report is kept where the reports of many are gathered, in characters and entries.
@@ -21,7 +21,7 @@ const (
 )
 
 // printable is the beginning of a text of an agent's choice, in one line.
-func printable(text string, limit int) string { return registration.Printable(text, limit) }
+func printable(text string, limit int) string { return safetext.Printable(text, limit) }
 
 // shortened is printable for error messages, whose cause comes last.
 func shortened(text string, limit int) string {

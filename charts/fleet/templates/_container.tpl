@@ -1,15 +1,11 @@
-{{/* The controller's one container: all controllers run in one process. */}}
+{{/* The controller's one container. */}}
 {{- define "fleet.container" -}}
 name: fleet-controller
-image: {{ include "fleet.image" (dict "root" . "image" .Values.image) | quote }}
-imagePullPolicy: {{ default "IfNotPresent" .Values.image.imagePullPolicy }}
 command: [fleetcontroller]
 {{- with include "fleet.args" . | fromYamlArray }}
 args:
   {{- toYaml . | nindent 2 }}
 {{- end }}
-env:
-  {{- include "fleet.env" . | nindent 2 }}
 ports:
   {{- if ne (toString (.Values.metrics).enabled) "false" }}
   - name: metrics
@@ -19,20 +15,30 @@ ports:
   - name: health
     containerPort: 8081
     protocol: TCP
+{{ include "fleet.containerSettings" (dict "root" . "component" "fleetController" "healthPort" "health") }}
+{{- end -}}
+
+{{/* What the controller and gitjob containers share: dict "root", "component" (a key of resources), "healthPort". */}}
+{{- define "fleet.containerSettings" -}}
+{{- with .root -}}
+image: {{ include "fleet.image" (dict "root" . "image" .Values.image) | quote }}
+imagePullPolicy: {{ default "IfNotPresent" .Values.image.imagePullPolicy }}
+env:
+  {{- include "fleet.env" . | nindent 2 }}
 livenessProbe:
   httpGet:
     path: /healthz
-    port: health
+    port: {{ $.healthPort }}
   initialDelaySeconds: 10
   periodSeconds: 20
   timeoutSeconds: 5
 readinessProbe:
   httpGet:
     path: /readyz
-    port: health
+    port: {{ $.healthPort }}
   periodSeconds: 5
   timeoutSeconds: 5
-{{- with include "fleet.resources" . | fromYaml }}
+{{- with include "fleet.resources" $ | fromYaml }}
 resources:
   {{- toYaml . | nindent 2 }}
 {{- end }}
@@ -47,6 +53,37 @@ securityContext:
 volumeMounts:
   - name: tmp
     mountPath: /tmp
+{{- end -}}
+{{- end -}}
+
+{{/* What the controller and gitjob Pods share. */}}
+{{- define "fleet.podSettings" -}}
+{{- with ((.Values.global).cattle).imagePullSecrets }}
+imagePullSecrets:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- if ne (toString .Values.disableSecurityContext) "true" }}
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  seccompProfile:
+    type: RuntimeDefault
+{{- end }}
+nodeSelector:
+  {{- include "fleet.nodeSelector" . | nindent 2 }}
+tolerations:
+  {{- include "fleet.tolerations" . | nindent 2 }}
+{{- with .Values.affinity }}
+affinity:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ quote . }}
+{{- end }}
+volumes:
+  - name: tmp
+    emptyDir: {}
 {{- end -}}
 
 {{- define "fleet.args" -}}

@@ -54,8 +54,8 @@ fleet.cattle.io/shard-id: ""
 
 {{/* Resources of the container: its own key of the value, even an empty one, goes before limits and requests. */}}
 {{- define "fleet.resources" -}}
-{{- $all := default dict .Values.resources -}}
-{{- $own := get $all "fleetController" -}}
+{{- $all := default dict .root.Values.resources -}}
+{{- $own := get $all .component -}}
 {{- if kindIs "map" $own -}}
 {{- toYaml $own -}}
 {{- else -}}

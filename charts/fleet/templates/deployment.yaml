@@ -29,31 +29,6 @@ spec:
       {{- end }}
     spec:
       serviceAccountName: fleet-controller
-      {{- with ((.Values.global).cattle).imagePullSecrets }}
-      imagePullSecrets:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- if ne (toString .Values.disableSecurityContext) "true" }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 1000
-        runAsGroup: 1000
-        seccompProfile:
-          type: RuntimeDefault
-      {{- end }}
-      nodeSelector:
-        {{- include "fleet.nodeSelector" . | nindent 8 }}
-      tolerations:
-        {{- include "fleet.tolerations" . | nindent 8 }}
-      {{- with .Values.affinity }}
-      affinity:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.priorityClassName }}
-      priorityClassName: {{ quote . }}
-      {{- end }}
+      {{- include "fleet.podSettings" . | trim | nindent 6 }}
       containers:
         - {{ include "fleet.container" . | nindent 10 | trim }}
-      volumes:
-        - name: tmp
-          emptyDir: {}

@@ -5,6 +5,7 @@ account fleet-provenance-probe that the first one is in force, and works with le
 {{- $served := include "fleet.serves" (list . "admissionregistration.k8s.io/v1/ValidatingAdmissionPolicy") }}
 {{- if and $served (ne (toString (.Values.admissionPolicies).enabled) "false") }}
 {{- $hub := printf "system:serviceaccount:%s:fleet-controller" .Release.Namespace }}
+{{- $gitjob := printf "system:serviceaccount:%s:gitjob" .Release.Namespace }}
 # Who may not update registrations, such as an import account, names its own token and nothing that is the hub's.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -188,13 +189,16 @@ spec:
   matchConditions:
     - name: token-by-the-hub
       expression: >-
-        request.userInfo.username == {{ squote $hub }} &&
+        request.userInfo.username in [{{ squote $hub }}, {{ squote $gitjob }}] &&
         object.?type.orValue('') == 'kubernetes.io/service-account-token'
   validations:
     - expression: >-
         request.namespace in [{{ squote (include "fleet.registrationNamespace" .) }}, {{ squote (include "fleet.agentsNamespace" .) }}]
       messageExpression: "'the hub makes no Secret with a token of an account in namespace ' + request.namespace"
       message: the hub makes no Secret with a token of an account in this namespace
+      reason: Forbidden
+    - expression: request.userInfo.username != {{ squote $gitjob }}
+      message: gitjob may not write ServiceAccount token Secrets
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -358,7 +362,7 @@ spec:
 ---
 # The hub copies Secrets of a workspace to clusters, and agents show one to the server of a chart, for whoever wrote the Bundle:
 # he must be able to read them. Others may pause such a Bundle and have it deployed again: the rest of its spec, and its labels,
-# say where the Secret goes or what reads it there.
+# say where the Secret goes or what reads it there. The same applies to a HelmOp, which becomes a Bundle.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -370,12 +374,13 @@ spec:
       - apiGroups: [fleet.cattle.io]
         apiVersions: ["*"]
         operations: [CREATE, UPDATE]
-        resources: [bundles]
+        resources: [bundles, helmops]
   matchConditions:
     - name: uses-secrets
       expression: >-
         request.userInfo.username != {{ squote $hub }} &&
         (object.?spec.?helmOpOptions.?helmOpSecretName.orValue('') != '' ||
+        dyn(object).?spec.?helmSecretName.orValue('') != '' && dyn(object).spec.helmSecretName != null ||
         object.?spec.?downstreamResources.orValue([]).exists(r, r.?kind.orValue('') != 'ConfigMap') ||
         object.?spec.?targets.orValue([]).exists(t, t.?downstreamResources.orValue([]).exists(r, r.?kind.orValue('') != 'ConfigMap')))
   variables:
@@ -393,7 +398,7 @@ spec:
   validations:
     - expression: authorizer.group('').resource('secrets').namespace(request.namespace).check('get').allowed() || variables.same
       messageExpression: >-
-        'downstreamResources of the spec or of a target has Secrets copied to clusters, or spec.helmOpOptions.helmOpSecretName has one shown to the server of a chart, and ' +
+        'downstreamResources of the spec or of a target has Secrets copied to clusters, or spec.helmSecretName or spec.helmOpOptions.helmOpSecretName has one shown to the server of a chart, and ' +
         request.userInfo.username + ' may not read the Secrets of namespace ' + request.namespace
       message: spec.downstreamResources or spec.helmOpOptions names Secrets, which the sender may not read
       reason: Forbidden
@@ -404,5 +409,71 @@ metadata:
   name: fleet-bundle-copies
 spec:
   policyName: fleet-bundle-copies
+  validationActions: [Deny]
+---
+# gitjob can read all Secrets, and acts for the author of a GitRepo. Without this policy, an author who cannot read a Secret
+# could have it sent to their own server, or copied to their own cluster by a fleet.yaml.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: fleet-gitrepo-secrets
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [fleet.cattle.io]
+        apiVersions: ["*"]
+        operations: [CREATE, UPDATE]
+        resources: [gitrepos]
+  matchConditions:
+    - name: cannot-read-secrets
+      expression: >-
+        request.userInfo.username != {{ squote $hub }} &&
+        !authorizer.group('').resource('secrets').namespace(request.namespace).check('get').allowed()
+  variables:
+    - name: oldSpec
+      expression: "request.operation == 'UPDATE' && has(oldObject.spec) ? dyn(oldObject.spec) : dyn({})"
+    - name: newSpec
+      expression: "has(object.spec) ? dyn(object.spec) : dyn({})"
+    # Clients write unset fields as null, "", false or [].
+    - name: empty
+      expression: "[dyn(null), dyn(''), dyn(false), dyn([])]"
+    - name: set
+      expression: variables.newSpec.filter(key, !(variables.newSpec[key] in variables.empty))
+    - name: changed
+      expression: >-
+        variables.set.filter(key, !(key in variables.oldSpec) || variables.oldSpec[key] != variables.newSpec[key]) +
+        variables.oldSpec.filter(key, !(key in variables.set) && !(variables.oldSpec[key] in variables.empty))
+    - name: redirected
+      expression: variables.changed.exists(key, key in ['repo', 'helmRepoURLRegex', 'caBundle', 'insecureSkipTLSVerify'])
+    - name: copies
+      expression: object.metadata.?annotations[?'fleet.cattle.io/allow-secret-copies'].orValue('') == 'true'
+    - name: copied
+      expression: request.operation == 'UPDATE' && oldObject.metadata.?annotations[?'fleet.cattle.io/allow-secret-copies'].orValue('') == 'true'
+  validations:
+    {{- range list "clientSecretName" "helmSecretName" "helmSecretNameForPaths" }}
+    - expression: >-
+        !('{{ . }}' in variables.set) || !(variables.redirected || '{{ . }}' in variables.changed) ||
+        authorizer.group('').resource('secrets').namespace(request.namespace).name(object.spec.{{ . }}).check('use').allowed() ||
+        authorizer.group('').resource('secrets').namespace(request.namespace).name(object.spec.{{ . }}).check('get').allowed()
+      message: >-
+        spec.{{ . }} sends a Secret to a server: to set it, or to change the URL or TLS settings, you need the verb get or use on that Secret
+      reason: Forbidden
+    {{- end }}
+    - expression: >-
+        variables.copies == variables.copied && (!variables.copies ||
+        variables.changed.all(key, key in ['paused', 'forceSyncGeneration', 'pollingInterval', 'disablePolling']) &&
+        oldObject.metadata.?labels.orValue({}) == object.metadata.?labels.orValue({}))
+      message: >-
+        the annotation fleet.cattle.io/allow-secret-copies lets a repository copy Secrets to clusters: to change it, or the spec
+        or labels of a GitRepo that has it, you need permission to get Secrets in this namespace
+      reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: fleet-gitrepo-secrets
+spec:
+  policyName: fleet-gitrepo-secrets
   validationActions: [Deny]
 {{- end }}

@@ -105,6 +105,7 @@ func (p *trial) checkOthers(t *testing.T, token string) {
 	p.check(t, p.account(t, "stranger", p.Hub, "default", "default"))
 	p.check(t, newIdentity(t, "anonymous", p.Hub, ""))
 	p.check(t, p.account(t, "hub", p.Hub, stage.SystemNamespace, names.ControllerAccount))
+	p.check(t, p.account(t, "gitjob", p.Hub, stage.SystemNamespace, names.GitJob))
 	p.check(t, newIdentity(t, "request-expired", p.Hub, p.expired(t, token)))
 
 	p.check(t, p.account(t, "agent", p.edge, stage.SystemNamespace, names.AgentAccount))

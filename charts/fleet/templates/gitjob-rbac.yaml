@@ -1,0 +1,86 @@
+{{- if include "fleet.gitjob.enabled" . }}
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: gitjob
+  namespace: {{ .Release.Namespace }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: gitjob
+rules:
+  - apiGroups: [fleet.cattle.io]
+    resources: [gitrepos, helmops]
+    verbs: [get, list, watch, update, patch]
+  - apiGroups: [fleet.cattle.io]
+    resources: [gitrepos/status, helmops/status]
+    verbs: [update, patch]
+  - apiGroups: [fleet.cattle.io]
+    resources: [bundles]
+    verbs: [get, list, watch, create, update, patch, delete]
+  - apiGroups: [fleet.cattle.io]
+    resources: [bundledeployments, gitreporestrictions, policies]
+    verbs: [get, list, watch]
+  # ImageScans that upstream Fleet created are deleted with their GitRepo.
+  - apiGroups: [fleet.cattle.io]
+    resources: [imagescans]
+    verbs: [list, delete]
+  # Credentials are read, and Helm values stored, in any workspace.
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [get, list, watch, create, update, delete]
+  - apiGroups: [""]
+    resources: [events]
+    verbs: [create, patch]
+  # Deleting a CRD must not uninstall workloads.
+  - apiGroups: [apiextensions.k8s.io]
+    resources: [customresourcedefinitions]
+    resourceNames: [gitrepos.fleet.cattle.io, helmops.fleet.cattle.io]
+    verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: gitjob
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: gitjob
+subjects:
+  - kind: ServiceAccount
+    name: gitjob
+    namespace: {{ .Release.Namespace }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: gitjob
+  namespace: {{ .Release.Namespace }}
+rules:
+  - apiGroups: [""]
+    resources: [configmaps]
+    verbs: [get, list, watch]
+  # RBAC cannot limit create to a name.
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [create]
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    resourceNames: [fleet-gitops-leader-election-shard]
+    verbs: [get, update]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: gitjob
+  namespace: {{ .Release.Namespace }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: gitjob
+subjects:
+  - kind: ServiceAccount
+    name: gitjob
+    namespace: {{ .Release.Namespace }}
+{{- end }}

@@ -1,0 +1,89 @@
+{{- if include "fleet.gitjob.enabled" . }}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: gitjob
+  namespace: {{ .Release.Namespace }}
+  labels:
+    {{- include "fleet.gitjob.labels" . | nindent 4 }}
+  {{- with (.Values.extraAnnotations).gitjob }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  replicas: {{ include "fleet.gitjob.replicas" . }}
+  # The same as upstream Fleet's: selectors are immutable, so any other would break helm upgrade and helm rollback.
+  selector:
+    matchLabels:
+      app: gitjob
+  template:
+    metadata:
+      labels:
+        {{- include "fleet.gitjob.labels" . | nindent 8 }}
+      {{- with (.Values.extraAnnotations).gitjob }}
+      annotations:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+    spec:
+      serviceAccountName: gitjob
+      {{- include "fleet.podSettings" . | trim | nindent 6 }}
+      containers:
+        - name: gitjob
+          command: [fleet]
+          args:
+            {{- include "fleet.gitjob.args" . | nindent 12 }}
+          ports:
+            - name: webhook
+              containerPort: 8080
+              protocol: TCP
+            - name: metrics
+              containerPort: 8081
+              protocol: TCP
+          {{- include "fleet.containerSettings" (dict "root" . "component" "gitjob" "healthPort" "metrics") | nindent 10 }}
+{{- if ne (toString (.Values.metrics).enabled) "false" }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: monitoring-gitjob
+  namespace: {{ .Release.Namespace }}
+  labels:
+    app: gitjob
+spec:
+  selector:
+    app: gitjob
+  ports:
+    - name: metrics
+      port: 8081
+      targetPort: metrics
+      protocol: TCP
+{{- end }}
+{{- end }}
+{{- if ne (toString (.Values.gitops).enabled) "false" }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: gitjob
+  namespace: {{ .Release.Namespace }}
+spec:
+  selector:
+    app: gitjob
+  ports:
+    - name: http-80
+      port: 80
+      targetPort: 8080
+      protocol: TCP
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: known-hosts
+  namespace: {{ .Release.Namespace }}
+data:
+  known_hosts: |
+    {{- .Files.Get "known_hosts" | trim | nindent 4 }}
+    {{- range .Values.additionalKnownHosts }}
+    {{- . | trim | nindent 4 }}
+    {{- end }}
+{{- end }}

@@ -1,0 +1,63 @@
+package gitrepo_test
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/rancher/fleet/e2e/stage"
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/git/gittest"
+	"github.com/rancher/fleet/pkg/names"
+)
+
+func TestKilledDuringASync(t *testing.T) {
+	f, manual := newFixture(t, "killed"), newFixture(t, "killed-manual")
+	first, held := f.push(folders("1", "a", "b")), manual.push(folders("1", "a"))
+	f.create(fleet.GitRepoSpec{})
+	manual.create(fleet.GitRepoSpec{DisablePolling: true})
+	f.awaitReady(first)
+	before := manual.awaitReady(held)
+	manual.push(folders("2", "a"))
+
+	f.server.Use(gittest.Hang(http.MethodPost))
+	second := f.push(gittest.Files{"a/cm.yaml": gittest.ConfigMap("a", "2"), "b": ""})
+	f.eventually("the download to start", func() bool { return f.server.Fetches.Load() == 2 })
+	require.NoError(t, f.gitjob.Kill())
+	assert.Equal(t, map[string]string{"app-a": first, "app-b": first}, f.commits())
+
+	f.server.Use(nil)
+	f.startGitJob(t)
+	f.awaitReady(second)
+	assert.Equal(t, map[string]string{"app-a": second}, f.commits())
+	assert.Equal(t, before.ResourceVersion, manual.awaitReady(held).ResourceVersion, "a restart leaves a synced GitRepo alone")
+	assert.EqualValues(t, 1, manual.server.Fetches.Load())
+}
+
+func TestGitRepoSyncedByUpstreamKeepsItsBundles(t *testing.T) {
+	f := newFixture(t, "inherited")
+	require.NoError(t, f.gitjob.Kill())
+	commit := f.push(folders("1", "a"))
+	f.putSecret("auth", map[string]string{"password": "old"})
+	f.create(fleet.GitRepoSpec{ClientSecretName: "auth"})
+	f.patch(`{"metadata":{"finalizers":["fleet.cattle.io/gitrepo-finalizer"]}}`)
+	f.patch(`{"status":{"commit":"`+commit+`","gitJobStatus":"Current","observedGeneration":1}}`, "status")
+	bundle := &fleet.Bundle{ObjectMeta: metav1.ObjectMeta{Name: "as-upstream-read-it", Labels: map[string]string{fleet.RepoLabel: name, fleet.CommitLabel: commit}}}
+	bundle.Spec.Resources = []fleet.BundleResource{{Name: "cm.yaml", Content: gittest.ConfigMap("a", "1")}}
+	bundle.Spec.DownstreamResources = []fleet.DownstreamResource{{Kind: "Secret", Name: "auth"}}
+	require.NoError(t, stage.Create(t.Context(), f.Hub, stage.Bundles, "Bundle", f.namespace, bundle))
+
+	f.startGitJob(t)
+	f.awaitPolls(2)
+	assert.Equal(t, "true", f.awaitReady(commit).Annotations[names.AllowSecretCopiesAnnotation])
+	assert.Equal(t, map[string]string{bundle.Name: commit}, f.commits())
+	assert.Zero(t, f.server.Fetches.Load())
+
+	require.NoError(t, f.gitjob.Kill())
+	f.putSecret("auth", map[string]string{"password": "changed while gitjob was down"})
+	f.startGitJob(t)
+	f.eventually("a sync", func() bool { return assert.ObjectsAreEqual(map[string]string{"app-a": commit}, f.commits()) })
+}

@@ -1,0 +1,122 @@
+package gitrepo_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/rancher/fleet/e2e/stage"
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/git/gittest"
+	"github.com/rancher/fleet/pkg/names"
+)
+
+const allowCopies = `{"metadata":{"annotations":{"fleet.cattle.io/allow-secret-copies":"true"}}}`
+
+var dryRun = []string{metav1.DryRunAll}
+
+func TestPolicyBlocksChangesAndUninstallsNothing(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, "policy")
+	first := f.push(folders("1", "a"))
+	f.create(fleet.GitRepoSpec{})
+	f.awaitReady(first)
+	policies := fleet.SchemeGroupVersion.WithResource("policies")
+	require.NoError(t, stage.Create(t.Context(), f.Hub, policies, "Policy", f.namespace,
+		&fleet.Policy{ObjectMeta: metav1.ObjectMeta{Name: "require"}, RequireServiceAccount: true}))
+	assert.False(t, stage.IsTrue(f.awaitStalled("PolicyViolation").Conditions, "Accepted"))
+	second := f.push(folders("2", "a"))
+	f.awaitEvent("PolicyViolation")
+	assert.Equal(t, map[string]string{"app-a": first}, f.commits())
+
+	require.NoError(t, stage.Create(t.Context(), f.Hub, policies, "Policy", f.namespace,
+		&fleet.Policy{ObjectMeta: metav1.ObjectMeta{Name: "default"}, GitRepo: &fleet.GitRepoPolicySpec{DefaultServiceAccount: "deployer"}}))
+	assert.Empty(t, f.awaitReady(second).Spec.ServiceAccount)
+	bundle, err := stage.Get[fleet.Bundle](t.Context(), f.Hub, stage.Bundles, f.namespace, "app-a")
+	require.NoError(t, err)
+	assert.Equal(t, "deployer", bundle.Spec.ServiceAccount)
+}
+
+// tenant may write GitRepos and HelmOps and use the Secret "shared", but read no Secret.
+func (f *fixture) tenant() *stage.Cluster {
+	ctx, meta := f.t.Context(), metav1.ObjectMeta{Name: "tenant"}
+	_, err := f.Hub.Kube.CoreV1().ServiceAccounts(f.namespace).Create(ctx, &corev1.ServiceAccount{ObjectMeta: meta}, metav1.CreateOptions{})
+	require.NoError(f.t, err)
+	_, err = f.Hub.Kube.RbacV1().Roles(f.namespace).Create(ctx, &rbacv1.Role{ObjectMeta: meta, Rules: []rbacv1.PolicyRule{
+		{APIGroups: []string{"fleet.cattle.io"}, Resources: []string{"gitrepos", "helmops"}, Verbs: []string{"*"}},
+		{APIGroups: []string{""}, Resources: []string{"secrets"}, ResourceNames: []string{"shared"}, Verbs: []string{"use"}},
+	}}, metav1.CreateOptions{})
+	require.NoError(f.t, err)
+	_, err = f.Hub.Kube.RbacV1().RoleBindings(f.namespace).Create(ctx, &rbacv1.RoleBinding{
+		ObjectMeta: meta, RoleRef: rbacv1.RoleRef{Kind: "Role", Name: meta.Name}, Subjects: []rbacv1.Subject{{Kind: "ServiceAccount", Name: meta.Name}},
+	}, metav1.CreateOptions{})
+	require.NoError(f.t, err)
+	tenant, err := f.Hub.AsAccount(ctx, f.namespace, meta.Name)
+	require.NoError(f.t, err)
+	return tenant
+}
+
+func TestTenantCannotUseSecretsTheyCannotRead(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, "tenant")
+	tenant := f.tenant()
+	f.putSecret("private", map[string]string{"password": "secret"})
+	f.push(folders("1", "a", "b"))
+	commit := f.push(gittest.Files{"b/fleet.yaml": "downstreamResources: [{kind: Secret, name: private}]\n"})
+	f.create(fleet.GitRepoSpec{ClientSecretName: "private"})
+	assert.Contains(t, f.awaitStalled("SyncFailed").Display.Message, names.AllowSecretCopiesAnnotation)
+	assert.Equal(t, map[string]string{"app-a": commit}, f.commits())
+
+	create := func(resource, kind, spec string, annotations ...string) error {
+		body := fmt.Appendf(nil, "{apiVersion: fleet.cattle.io/v1alpha1, kind: %s, metadata: {name: new, annotations: {%s}}, %s}",
+			kind, strings.Join(annotations, ","), spec)
+		_, err := tenant.Dynamic.Resource(fleet.SchemeGroupVersion.WithResource(resource)).Namespace(f.namespace).
+			Patch(t.Context(), "new", types.ApplyPatchType, body, metav1.PatchOptions{DryRun: dryRun, FieldManager: "test"})
+		return err
+	}
+	assert.NoError(t, create("gitrepos", "GitRepo", "spec: {repo: x, clientSecretName: null, paths: [], targets: [{clusterName: a}]}"))
+	assert.NoError(t, create("gitrepos", "GitRepo", "spec: {repo: x, clientSecretName: shared}"))
+	for _, field := range []string{"clientSecretName", "helmSecretName", "helmSecretNameForPaths"} {
+		assert.ErrorContains(t, create("gitrepos", "GitRepo", "spec: {repo: x, "+field+": private}"), "spec."+field+" sends a Secret")
+	}
+	assert.ErrorContains(t, create("gitrepos", "GitRepo", "spec: {repo: x}", names.AllowSecretCopiesAnnotation+": 'true'"), "lets a repository copy Secrets")
+	assert.NoError(t, create("helmops", "HelmOp", "spec: {helm: {chart: x}}"))
+	assert.NoError(t, create("helmops", "HelmOp", "spec: {helmSecretName: null}"))
+	assert.ErrorContains(t, create("helmops", "HelmOp", "spec: {helmSecretName: private}"), "may not read the Secrets")
+	assert.ErrorContains(t, create("helmops", "HelmOp", "spec: {downstreamResources: [{kind: Secret, name: private}]}"), "may not read the Secrets")
+
+	update := func(patch string) error {
+		_, err := tenant.Dynamic.Resource(stage.GitRepos).Namespace(f.namespace).Patch(t.Context(), name, types.MergePatchType, []byte(patch), metav1.PatchOptions{DryRun: dryRun})
+		return err
+	}
+	assert.NoError(t, update(`{"spec":{"branch":"other","insecureSkipTLSVerify":false}}`))
+	assert.ErrorContains(t, update(`{"spec":{"repo":"x"}}`), "sends a Secret")
+	assert.ErrorContains(t, update(allowCopies), "lets a repository copy Secrets")
+
+	f.patch(allowCopies)
+	f.awaitReady(commit)
+	assert.Len(t, f.commits(), 2)
+	assert.NoError(t, update(`{"spec":{"paused":true,"forceSyncGeneration":2}}`))
+	for _, patch := range []string{`{"spec":{"branch":"other"}}`, `{"metadata":{"labels":{"a":"b"}}}`, `{"metadata":{"annotations":null}}`} {
+		assert.ErrorContains(t, update(patch), "lets a repository copy Secrets", patch)
+	}
+}
+
+func TestGitJobCannotCreateTokenSecrets(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, "tokens")
+	gitjob, err := f.Hub.AsAccount(t.Context(), stage.SystemNamespace, names.GitJob)
+	require.NoError(t, err)
+	_, err = gitjob.Kube.CoreV1().Secrets(stage.AgentsNamespace).Create(t.Context(), &corev1.Secret{
+		ObjectMeta: metav1.ObjectMeta{Name: "token", Annotations: map[string]string{corev1.ServiceAccountNameKey: "default"}},
+		Type:       corev1.SecretTypeServiceAccountToken,
+	}, metav1.CreateOptions{DryRun: dryRun})
+	assert.ErrorContains(t, err, "gitjob may not write")
+}

@@ -1,0 +1,96 @@
+package controllers
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/sirupsen/logrus"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/tools/record"
+	"k8s.io/utils/clock"
+
+	"github.com/rancher/fleet/pkg/controllers/gitrepo"
+	"github.com/rancher/fleet/pkg/git"
+	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientfactory"
+	"github.com/rancher/fleet/pkg/kube/process"
+	"github.com/rancher/fleet/pkg/names"
+)
+
+// GitJobOptions configure the process that reads Git and Helm repositories. It is separate from the hub's controller so
+// that a bad repository cannot stop registration or delivery.
+type GitJobOptions struct {
+	// Options are shared with the controller. Those about agents, tokens and bootstrapping have no effect here.
+	Options
+	DisableGitOps, DisableHelmOps bool
+	// WebhookAddress is where webhooks are received; "0" turns that off.
+	WebhookAddress string
+	Git            *git.Client
+	// SyncTimeout limits building the Bundles of one commit, and storing them.
+	SyncTimeout               time.Duration
+	InsecureSkipHostKeyChecks bool
+	DisableOCIStorage         bool
+}
+
+// RunGitJob runs the GitRepo and HelmOp controllers while this process is the leader. It returns as Run does.
+func RunGitJob(ctx context.Context, o GitJobOptions) error {
+	o.Clock, o.Registry = clock.RealClock{}, process.NewRegistry()
+	clients, err := kubernetes.NewForConfig(o.Config)
+	if err != nil {
+		return fmt.Errorf("clients: %w", err)
+	}
+	if err := serveWebhooks(ctx, o); err != nil {
+		return err
+	}
+	var leads, started atomic.Bool
+	defer serve(ctx, o.Options, &leads, &started)()
+	return process.Lead(ctx, clients, o.Election, func(ctx context.Context) error {
+		leads.Store(true)
+		hub, err := clientfactory.NewHub(ctx, o.Config, clientfactory.HubOptions{SystemNamespace: o.Names.System, KindWorkers: o.Workers})
+		if err != nil {
+			return err
+		}
+		events := process.NewRecorder(ctx, clients, process.EventOptions{Component: "fleet-gitops", PerSecond: eventRate, Burst: eventBurst})
+		registerGitJob(ctx, hub, o, events)
+		if err := hub.Start(ctx); err != nil {
+			return err
+		}
+		started.Store(true)
+		logrus.Info("All controllers are running")
+		<-ctx.Done()
+		return nil
+	})
+}
+
+func registerGitJob(ctx context.Context, hub *clientfactory.Hub, o GitJobOptions, events record.EventRecorder) {
+	if !o.DisableGitOps {
+		gitrepo.Register(ctx, gitrepo.Deps{
+			GitRepos: hub.Fleet.GitRepo(), Bundles: hub.Fleet.Bundle(), Deployments: hub.Fleet.BundleDeployment(),
+			Policies: hub.Fleet.Policy(), Restrictions: hub.Fleet.GitRepoRestriction(), ImageScans: hub.Fleet.ImageScan(),
+			Secrets: hub.Core.Secret(), ConfigMaps: hub.Core.ConfigMap(), CRD: kube.DefinitionOf(hub.Dynamic, names.GitRepoCRD),
+			Events: events, Registry: o.Registry, Git: o.Git, SystemNamespace: o.Names.System,
+			Workers:     cmp.Or(o.Workers[hub.Fleet.GitRepo().GroupVersionKind()], clientfactory.DefaultWorkers),
+			SyncTimeout: o.SyncTimeout, InsecureSkipHostKeyChecks: o.InsecureSkipHostKeyChecks, DisableOCIStorage: o.DisableOCIStorage,
+		})
+	}
+}
+
+// serveWebhooks runs on every replica, because the Service does not know the leader. It caches only GitRepos.
+func serveWebhooks(ctx context.Context, o GitJobOptions) error {
+	if o.DisableGitOps || o.WebhookAddress == "0" {
+		return nil
+	}
+	hub, err := clientfactory.NewHub(ctx, o.Config, clientfactory.HubOptions{SystemNamespace: o.Names.System, Workers: 1})
+	if err != nil {
+		return err
+	}
+	handler := gitrepo.WebhookHandler(hub.Fleet.GitRepo(), hub.Clients.CoreV1(), o.Names.System, o.Registry)
+	if err := hub.Start(ctx); err != nil && ctx.Err() == nil {
+		return err
+	}
+	go process.Serve(ctx, o.WebhookAddress, handler)
+	return nil
+}

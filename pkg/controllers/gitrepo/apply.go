@@ -1,0 +1,85 @@
+package gitrepo
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/bundlereader/store"
+	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/safetext"
+)
+
+// The delay before a failed sync is retried doubles from minRetry to maxRetry.
+const (
+	minRetry    = 5 * time.Second
+	maxRetry    = 15 * time.Minute
+	retryJitter = 0.1
+)
+
+// apply stores the generated Bundles and starts the next build. Failures go into the state and from there into the status.
+func (h *handler) apply(in *input, objects []runtime.Object) error {
+	if in.built != nil {
+		h.finishSync(in, objects)
+	}
+	if in.needsBuild() {
+		if in.poll.Commit != in.repo.Status.Commit && in.poll.Commit != in.last.commit {
+			h.Events.Event(in.repo, corev1.EventTypeNormal, eventGotNewCommit, in.poll.Commit)
+		}
+		in.build = h.startBuild(in)
+	}
+	if left := in.last.retryAt.Sub(in.now); left > 0 {
+		h.enqueue(keyOf(in.repo), left)
+	}
+	h.recordProblems(in)
+	return nil
+}
+
+func (h *handler) finishSync(in *input, objects []runtime.Object) {
+	built := in.built
+	next := outcome{
+		revision: built.revision, err: errors.Join(built.result.Errors...),
+		warnings: safetext.Printable(strings.Join(built.result.Warnings, "; "), conditions.MaxMessage),
+	}
+	var changes store.Changes
+	if len(objects) > 0 {
+		var err error
+		changes, err = h.storeBundles(in, objects, next.err == nil)
+		next.err, next.stored = errors.Join(next.err, err), len(changes.Created)+len(changes.Updated)+len(changes.Unchanged) > 0
+	}
+	if next.err != nil {
+		next.backoff = minRetry
+		if in.last.revision == next.revision {
+			next.backoff = min(max(2*in.last.backoff, minRetry), maxRetry)
+		}
+		next.retryAt = time.Now().Add(wait.Jitter(next.backoff, retryJitter))
+	}
+	h.recordSync(in, next, changes)
+	h.metrics.observeSync(keyOf(in.repo), time.Since(built.began), next.err)
+	in.last = next
+	in.dropBuild()
+}
+
+// storeBundles prunes only if the repository was read completely. It then reads the Bundles live, so that the new commit
+// is never reported as ready with the status of the old one.
+func (h *handler) storeBundles(in *input, objects []runtime.Object, complete bool) (store.Changes, error) {
+	request := store.Request{
+		Namespace: in.repo.Namespace, RepoName: in.repo.Name, Prune: complete,
+		OCISecret: in.repo.Spec.OCIRegistrySecret, DisableOCI: h.DisableOCIStorage,
+	}
+	for _, object := range objects {
+		request.Bundles = append(request.Bundles, object.(*fleet.Bundle))
+	}
+	ctx, cancel := context.WithTimeout(h.ctx, h.SyncTimeout)
+	defer cancel()
+	changes, err := store.Store{Bundles: h.Bundles, Secrets: h.Secrets}.Sync(ctx, request)
+	live, listErr := h.listBundles(in.repo)
+	in.bundles, in.generations, in.stale = live, generationsOf(live), false
+	return changes, errors.Join(err, listErr)
+}

@@ -1,0 +1,63 @@
+package gitrepo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"sync/atomic"
+	"time"
+
+	"k8s.io/apimachinery/pkg/labels"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/bundlereader"
+)
+
+// build downloads a commit and reads its Bundles. It writes nothing to the API, so it can be cancelled at any time.
+type build struct {
+	revision
+	began  time.Time
+	cancel context.CancelFunc
+
+	// result may be read once finished is true.
+	finished atomic.Bool
+	result   bundlereader.Result
+}
+
+func (h *handler) startBuild(in *input) *build {
+	ctx, cancel := context.WithCancel(h.ctx)
+	b := &build{revision: revision{in.poll.Commit, in.source.digest}, began: in.now, cancel: cancel}
+	repo, remote, options := in.repo, in.source.remote, in.source.options
+	options.Labels = labels.Merge(options.Labels, labels.Set{fleet.CommitLabel: b.commit})
+	go func() {
+		err := h.checkouts.Read(ctx, remote, b.commit, func(files fs.FS) (err error) {
+			b.result, err = h.readBundles(ctx, files, options)
+			return err
+		})
+		if err != nil {
+			b.result.Errors = []error{err}
+		}
+		if !allowsSecretCopies(repo) {
+			rejectSecretCopies(&b.result)
+		}
+		b.finished.Store(true)
+		h.enqueue(keyOf(repo), 0)
+	}()
+	return b
+}
+
+func (h *handler) readBundles(ctx context.Context, files fs.FS, options bundlereader.Options) (bundlereader.Result, error) {
+	h.building <- struct{}{}
+	defer func() { <-h.building }()
+	ctx, cancel := context.WithTimeout(ctx, h.SyncTimeout)
+	defer cancel()
+	result, err := bundlereader.Read(ctx, files, options)
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = fmt.Errorf("building the Bundles timed out after %s; check the chart repositories, or raise the chart value gitjob.syncTimeout", h.SyncTimeout)
+	}
+	if err != nil {
+		return bundlereader.Result{}, err
+	}
+	return *result, nil
+}

@@ -1,0 +1,101 @@
+// Package gitrepo generates the Bundles of a GitRepo and owns its status. Polling and downloading run in the background
+// and requeue the GitRepo when they have a result, so a slow server never holds a worker.
+package gitrepo
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	corev1 "github.com/rancher/wrangler/v3/pkg/generated/controllers/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/tools/record"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/desired"
+	fleetv1 "github.com/rancher/fleet/pkg/generated/controllers/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/git"
+	"github.com/rancher/fleet/pkg/git/poll"
+)
+
+const handlerName = "gitrepo"
+
+// Deps are the controller's clients and settings.
+type Deps struct {
+	GitRepos     fleetv1.GitRepoController
+	Bundles      fleetv1.BundleController
+	Deployments  fleetv1.BundleDeploymentController
+	Policies     fleetv1.PolicyController
+	Restrictions fleetv1.GitRepoRestrictionController
+	ImageScans   fleetv1.ImageScanClient
+	Secrets      corev1.SecretController
+	ConfigMaps   corev1.ConfigMapController
+	// CRD reads the metadata of the GitRepo CRD, or returns nil if it does not exist.
+	CRD      func(context.Context) (*metav1.PartialObjectMetadata, error)
+	Events   record.EventRecorder
+	Registry prometheus.Registerer
+	Git      *git.Client
+
+	SystemNamespace string
+	// Workers limits how many GitRepos build their Bundles concurrently.
+	Workers                   int
+	SyncTimeout               time.Duration
+	InsecureSkipHostKeyChecks bool
+	DisableOCIStorage         bool
+}
+
+type handler struct {
+	Deps
+	ctx       context.Context
+	generator desired.Generator[*fleet.GitRepo, *input, fleet.GitRepoStatus]
+	poller    *poll.Poller
+	checkouts *git.Cache
+	building  chan struct{}
+	metrics   *metrics
+
+	// mu guards the map. A state is only used by the worker that reconciles its GitRepo.
+	mu     sync.Mutex
+	states map[string]*state
+}
+
+// Register adds the controller's indexes, watches and handler.
+func Register(ctx context.Context, deps Deps) {
+	h := &handler{
+		Deps: deps, ctx: ctx, checkouts: git.NewCache(deps.Git), building: make(chan struct{}, deps.Workers),
+		metrics: newMetrics(deps.Registry, deps.GitRepos.Cache()), states: map[string]*state{},
+	}
+	h.poller = poll.New(ctx, poll.Options{List: deps.Git.List, Changed: func(key string) { h.enqueue(key, 0) }, Observe: h.metrics.polls.observe})
+	h.generator = desired.Generator[*fleet.GitRepo, *input, fleet.GitRepoStatus]{
+		Owners: deps.GitRepos, Status: statusOf, Observe: h.observe, Generate: generate, Apply: h.apply,
+	}
+	h.watch()
+	deps.GitRepos.OnChange(ctx, handlerName, func(key string, repo *fleet.GitRepo) (*fleet.GitRepo, error) {
+		return repo, h.reconcile(key, repo)
+	})
+}
+
+func (h *handler) reconcile(key string, repo *fleet.GitRepo) error {
+	if repo != nil && repo.DeletionTimestamp == nil {
+		return h.generator.Reconcile(h.ctx, repo)
+	}
+	h.forget(key)
+	if repo == nil {
+		return nil
+	}
+	if err := h.finalize(repo); err != nil {
+		return fmt.Errorf("deleting GitRepo %s: %w", key, err)
+	}
+	return nil
+}
+
+func (h *handler) enqueue(key string, after time.Duration) {
+	namespace, name, _ := strings.Cut(key, "/")
+	h.GitRepos.EnqueueAfter(namespace, name, after)
+}
+
+func keyOf(repo *fleet.GitRepo) string { return repo.Namespace + "/" + repo.Name }
+
+func statusOf(repo *fleet.GitRepo) *fleet.GitRepoStatus { return &repo.Status }

@@ -1,0 +1,168 @@
+package gitrepo
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rancher/wrangler/v3/pkg/genericcondition"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/git"
+	"github.com/rancher/fleet/pkg/safetext"
+	"github.com/rancher/fleet/pkg/summary"
+)
+
+// Conditions of a GitRepo.
+const (
+	conditionReady       = "Ready"
+	conditionAccepted    = fleet.GitRepoAcceptedCondition
+	conditionPolling     = "GitPolling"
+	conditionReconciling = "Reconciling"
+	conditionStalled     = "Stalled"
+	conditionWarning     = "Warning"
+)
+
+// Reasons of those conditions.
+const (
+	reasonInvalidSpec   = "InvalidSpec"
+	reasonInvalidSecret = "InvalidSecret"
+	reasonAuthFailed    = "AuthenticationFailed"
+	reasonNotFound      = "NotFound"
+	reasonUnavailable   = "RemoteUnavailable"
+	reasonLimitExceeded = "LimitExceeded"
+	reasonPollingFailed = "PollingFailed"
+	reasonSyncFailed    = "SyncFailed"
+	reasonSyncing       = "Syncing"
+	reasonDeleting      = "Deleting"
+	reasonInputIgnored  = "InputIgnored"
+)
+
+// Values of status.gitJobStatus. There is no Job, but clients of upstream Fleet read them.
+const (
+	jobCurrent    = "Current"
+	jobInProgress = "InProgress"
+	jobFailed     = "Failed"
+)
+
+// problem is the reason and message of a condition that is not in its healthy state.
+type problem struct{ reason, message string }
+
+// problemOf returns nil for no error, and prefers a more specific reason than the given one.
+func problemOf(reason string, err error) *problem {
+	if err == nil {
+		return nil
+	}
+	message := strings.ReplaceAll(err.Error(), "\n", "; ")
+	switch {
+	case errors.Is(err, git.ErrAuth):
+		reason = reasonAuthFailed
+	case errors.Is(err, git.ErrNotFound):
+		reason = reasonNotFound
+	case errors.Is(err, git.ErrUnavailable):
+		reason = reasonUnavailable
+	case errors.Is(err, git.ErrTooLarge):
+		reason, message = reasonLimitExceeded, message+"; split the repository, or see the chart values gitjob.maxRepoSize and gitjob.maxRepoFiles"
+	}
+	return &problem{reason, safetext.Printable(message, conditions.MaxMessage)}
+}
+
+// generate returns the Bundles of a finished build, and the status. Without a build the existing Bundles stay.
+func generate(in *input, status fleet.GitRepoStatus) ([]runtime.Object, fleet.GitRepoStatus, error) {
+	var objects []runtime.Object
+	if in.built != nil {
+		for _, bundle := range in.built.result.Bundles {
+			objects = append(objects, bundle)
+		}
+	}
+	in.setRevisions(&status)
+	in.setConditions(&status)
+	return objects, status, nil
+}
+
+// attempted reports whether the last sync was for the newest known revision.
+func (in *input) attempted() bool {
+	return in.last.inputs == in.source.digest && (in.poll.Commit == "" || in.poll.Commit == in.last.commit)
+}
+
+func (in *input) synced() bool { return in.attempted() && in.last.err == nil && in.build == nil }
+
+func (in *input) needsBuild() bool {
+	return in.poll.Commit != "" && in.build == nil && (!in.attempted() || in.last.err != nil && !in.now.Before(in.last.retryAt))
+}
+
+func (in *input) pollProblem() *problem { return problemOf(reasonPollingFailed, in.poll.Err) }
+
+// syncProblem stays during a retry, so that retries cause no status writes.
+func (in *input) syncProblem() *problem {
+	if !in.attempted() {
+		return nil
+	}
+	return problemOf(reasonSyncFailed, in.last.err)
+}
+
+func (in *input) setRevisions(status *fleet.GitRepoStatus) {
+	status.ObservedGeneration = in.repo.Generation
+	if commit := in.poll.Commit; commit != "" && commit != status.PollingCommit {
+		status.PollingCommit, status.LastPollingTime = commit, metav1.NewTime(in.now.Truncate(time.Second))
+	}
+	if in.last.stored {
+		status.Commit = in.last.commit
+	}
+	if in.attempted() {
+		status.UpdateGeneration = in.repo.Spec.ForceSyncGeneration
+	}
+	if in.synced() {
+		status.SyncedInputs = in.last.inputs
+	}
+}
+
+func (in *input) setConditions(status *fleet.GitRepoStatus) {
+	var notReady, reconciling *problem
+	if ready, message := summary.Aggregate(&status.StatusBase, in.bundles, in.deployments); !ready {
+		notReady = &problem{message: message}
+	}
+	stalled := cmp.Or(in.source.rejected, in.pollProblem(), in.syncProblem())
+	status.GitJobStatus = jobCurrent
+	switch {
+	case stalled != nil:
+		status.Display.Message, status.Display.Error = stalled.message, true
+		// A Git server that is down does not make running workloads unready.
+		if !in.synced() || in.source.rejected != nil {
+			notReady, status.Display.State = stalled, string(fleet.ErrApplied)
+		}
+		if !in.synced() {
+			status.GitJobStatus = jobFailed
+		}
+	case !in.synced() || in.stale:
+		reconciling = &problem{reasonSyncing, "syncing " + in.source.ref.String()}
+		notReady, status.GitJobStatus = reconciling, jobInProgress
+		status.Display.State, status.Display.Message, status.Display.Error = "GitUpdating", reconciling.message, false
+	}
+	setCondition(status, conditionReady, notReady == nil, notReady, in.now)
+	setCondition(status, conditionAccepted, in.source.rejected == nil, in.source.rejected, in.now)
+	setCondition(status, conditionReconciling, reconciling != nil, reconciling, in.now)
+	setCondition(status, conditionStalled, stalled != nil, stalled, in.now)
+	if in.poll.Commit != "" || in.poll.Err != nil {
+		setCondition(status, conditionPolling, in.poll.Err == nil, in.pollProblem(), in.now)
+	}
+	if in.last.warnings != "" {
+		setCondition(status, conditionWarning, true, &problem{reasonInputIgnored, in.last.warnings}, in.now)
+	} else {
+		status.Conditions = slices.DeleteFunc(status.Conditions, func(c genericcondition.GenericCondition) bool { return c.Type == conditionWarning })
+	}
+}
+
+func setCondition(status *fleet.GitRepoStatus, kind string, isTrue bool, p *problem, now time.Time) {
+	value := metav1.ConditionFalse
+	if isTrue {
+		value = metav1.ConditionTrue
+	}
+	p = cmp.Or(p, &problem{})
+	conditions.SetCondition(&status.Conditions, kind, value, p.reason, p.message, now)
+}

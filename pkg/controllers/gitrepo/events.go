@@ -1,0 +1,61 @@
+package gitrepo
+
+import (
+	"github.com/sirupsen/logrus"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/rancher/fleet/pkg/bundlereader/store"
+)
+
+// Reasons of Events, as in upstream Fleet where it has one. The others are the reasons of conditions.
+const (
+	eventGotNewCommit     = "GotNewCommit"
+	eventSynced           = "Synced"
+	eventSyncFailed       = "Failed"
+	eventPollingFailed    = "FailedToCheckCommit"
+	eventInvalidSecret    = "FailedValidatingSecret"
+	eventCommitNotVisible = "WebhookCommitNotVisible"
+)
+
+func (h *handler) recordSync(in *input, next outcome, changes store.Changes) {
+	if next.warnings != "" && next.warnings != in.last.warnings {
+		h.warn(in, reasonInputIgnored, next.warnings)
+	}
+	if next.err == nil {
+		logrus.WithFields(logrus.Fields{"gitrepo": keyOf(in.repo), "commit": next.commit}).Info("Synced")
+		h.Events.Eventf(in.repo, corev1.EventTypeNormal, eventSynced, "Commit %s: %d Bundles created, %d updated, %d deleted, %d unchanged",
+			next.commit, len(changes.Created), len(changes.Updated), len(changes.Deleted), len(changes.Unchanged))
+	}
+}
+
+// recordProblems records each problem once, when it appears.
+func (h *handler) recordProblems(in *input) {
+	if in.poll.Missed != "" && in.poll.Missed != in.missed {
+		in.missed = in.poll.Missed
+		h.warn(in, eventCommitNotVisible, "A webhook announced commit "+in.missed+", but it is not the head of "+in.source.ref.String())
+	}
+	current := currentProblem(in)
+	if current.message != "" && current.message != in.reported {
+		h.warn(in, current.reason, current.message)
+	}
+	in.reported = current.message
+}
+
+func currentProblem(in *input) problem {
+	switch rejected, polling, syncing := in.source.rejected, in.pollProblem(), in.syncProblem(); {
+	case rejected != nil && rejected.reason == reasonInvalidSecret:
+		return problem{eventInvalidSecret, rejected.message}
+	case rejected != nil:
+		return *rejected
+	case polling != nil:
+		return problem{eventPollingFailed, polling.message}
+	case syncing != nil:
+		return problem{eventSyncFailed, syncing.message}
+	}
+	return problem{}
+}
+
+func (h *handler) warn(in *input, reason, message string) {
+	logrus.WithFields(logrus.Fields{"gitrepo": keyOf(in.repo), "reason": reason}).Warn(message)
+	h.Events.Event(in.repo, corev1.EventTypeWarning, reason, message)
+}

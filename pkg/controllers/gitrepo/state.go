@@ -1,0 +1,102 @@
+package gitrepo
+
+import (
+	"cmp"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
+)
+
+// revision determines a GitRepo's Bundles: a commit, and a digest of everything else that they depend on.
+type revision struct{ commit, inputs string }
+
+// outcome is the result of a sync.
+type outcome struct {
+	revision
+	// stored is true if at least one Bundle is at this revision.
+	stored   bool
+	err      error
+	warnings string
+	backoff  time.Duration
+	retryAt  time.Time
+}
+
+// state is what the controller keeps in memory for a GitRepo. After a restart it is restored from the status.
+type state struct {
+	uid  types.UID
+	last outcome
+	// build is in progress, or finished and not yet stored.
+	build *build
+	// generations are those of the Bundles after the last sync, by name.
+	generations map[string]int64
+	// reported is the last problem that an Event was recorded for, missed the last such webhook commit.
+	reported, missed string
+}
+
+func (h *handler) stateOf(in *input) *state {
+	key := keyOf(in.repo)
+	h.mu.Lock()
+	s := h.states[key]
+	h.mu.Unlock()
+	if s != nil && s.uid == in.repo.UID {
+		return s
+	}
+	if s != nil {
+		h.forget(key)
+	}
+	s = restoreState(in.repo, in.bundles, in.source.digest)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.states[key] = s
+	return s
+}
+
+// restoreState trusts a status that reports a finished sync. Upstream Fleet records no digest, so its Bundles are assumed
+// to match the current inputs, and stay untouched until those or the commit change.
+func restoreState(repo *fleet.GitRepo, bundles []*fleet.Bundle, inputs string) *state {
+	s := &state{uid: repo.UID}
+	if !reportsSynced(repo) || len(bundles) == 0 {
+		return s
+	}
+	s.last = outcome{revision: revision{repo.Status.Commit, cmp.Or(repo.Status.SyncedInputs, inputs)}, stored: true}
+	if warning := conditions.GetCondition(repo.Status.Conditions, conditionWarning); warning != nil {
+		s.last.warnings = warning.Message
+	}
+	s.generations = generationsOf(bundles)
+	return s
+}
+
+func reportsSynced(repo *fleet.GitRepo) bool {
+	return repo.Status.GitJobStatus == jobCurrent && repo.Status.Commit != "" && repo.Status.ObservedGeneration == repo.Generation
+}
+
+func generationsOf(bundles []*fleet.Bundle) map[string]int64 {
+	generations := map[string]int64{}
+	for _, bundle := range bundles {
+		if bundle.DeletionTimestamp == nil {
+			generations[bundle.Name] = bundle.Generation
+		}
+	}
+	return generations
+}
+
+func (s *state) dropBuild() {
+	if s.build != nil {
+		s.build.cancel()
+		s.build = nil
+	}
+}
+
+func (h *handler) forget(key string) {
+	h.poller.Unsubscribe(key)
+	h.metrics.forget(key)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if s := h.states[key]; s != nil {
+		s.dropBuild()
+		delete(h.states, key)
+	}
+}

@@ -1,0 +1,87 @@
+package gitrepo
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/sirupsen/logrus"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/names"
+)
+
+const (
+	// byRepo indexes Bundles and BundleDeployments by the key of their GitRepo.
+	byRepo = "gitrepo"
+	// statusDelay batches the reports of many clusters into one status write.
+	statusDelay = 500 * time.Millisecond
+)
+
+func (h *handler) watch() {
+	h.Bundles.Cache().AddIndexer(byRepo, func(b *fleet.Bundle) ([]string, error) { return repoOfBundle(b), nil })
+	h.Deployments.Cache().AddIndexer(byRepo, func(bd *fleet.BundleDeployment) ([]string, error) { return repoOfDeployment(bd), nil })
+
+	kube.WatchChanges(h.ctx, handlerName+"-bundles", func(old, now *fleet.Bundle) {
+		h.enqueueStatus(repoOfBundle(old), repoOfBundle(now))
+	}, h.Bundles)
+	kube.WatchChanges(h.ctx, handlerName+"-deployments", func(old, now *fleet.BundleDeployment) {
+		h.enqueueStatus(repoOfDeployment(old), repoOfDeployment(now))
+	}, h.Deployments)
+	kube.WatchChanges(h.ctx, handlerName+"-policies", func(old, now *fleet.Policy) {
+		h.enqueueNamespace(cmp.Or(now, old).Namespace)
+	}, h.Policies)
+	kube.WatchChanges(h.ctx, handlerName+"-restrictions", func(old, now *fleet.GitRepoRestriction) {
+		h.enqueueNamespace(cmp.Or(now, old).Namespace)
+	}, h.Restrictions)
+	kube.WatchChanges(h.ctx, handlerName+"-secrets", func(old, now *corev1.Secret) { h.onSecret(cmp.Or(now, old)) }, h.Secrets)
+	kube.WatchChanges(h.ctx, handlerName+"-known-hosts", func(old, now *corev1.ConfigMap) {
+		if cmp.Or(now, old).Name == names.KnownHostsConfigMap {
+			h.enqueueNamespace(metav1.NamespaceAll)
+		}
+	}, h.ConfigMaps)
+}
+
+// onSecret requeues the whole namespace, because a Policy can make any Secret a default.
+func (h *handler) onSecret(secret *corev1.Secret) {
+	if kube.IsRancherCA(secret) {
+		h.enqueueNamespace(metav1.NamespaceAll)
+	} else if secret.Type != fleet.SecretTypeBundleValues {
+		h.enqueueNamespace(secret.Namespace)
+	}
+}
+
+func (h *handler) enqueueNamespace(namespace string) {
+	repos, err := h.GitRepos.Cache().List(namespace, labels.Everything())
+	if err != nil {
+		logrus.Errorf("Listing cached GitRepos: %v", err)
+	}
+	for _, repo := range repos {
+		h.enqueue(keyOf(repo), statusDelay)
+	}
+}
+
+func (h *handler) enqueueStatus(old, now []string) {
+	for _, key := range slices.Concat(old, now) {
+		h.enqueue(key, statusDelay)
+	}
+}
+
+// repoOfBundle skips the Bundles of HelmOps, which can inherit the label from a GitRepo that deploys the HelmOp.
+func repoOfBundle(b *fleet.Bundle) []string {
+	if b == nil || b.Labels[fleet.RepoLabel] == "" || b.Spec.HelmOpOptions != nil {
+		return nil
+	}
+	return []string{b.Namespace + "/" + b.Labels[fleet.RepoLabel]}
+}
+
+func repoOfDeployment(bd *fleet.BundleDeployment) []string {
+	if bd == nil || bd.Labels[fleet.RepoLabel] == "" || bd.Spec.HelmChartOptions != nil {
+		return nil
+	}
+	return []string{bd.Labels[fleet.BundleNamespaceLabel] + "/" + bd.Labels[fleet.RepoLabel]}
+}

@@ -1,0 +1,16 @@
+package names
+
+const (
+	// GitJob names the Deployment, Service and ServiceAccount of the GitRepo and HelmOp controllers.
+	GitJob = "gitjob"
+	// GitJobLease has upstream Fleet's name, so that the two never sync concurrently during an upgrade or rollback.
+	GitJobLease = "fleet-gitops-leader-election-shard"
+	// KnownHostsConfigMap, in the system namespace, holds the SSH host keys for GitRepos whose Secret has none.
+	KnownHostsConfigMap = "known-hosts"
+	// DefaultGitSecret is used by the GitRepos of its namespace that have no spec.clientSecretName.
+	DefaultGitSecret = "gitcredential"
+	// GitRepoCRD is the name of the GitRepo CRD.
+	GitRepoCRD = "gitrepos.fleet.cattle.io"
+	// AllowSecretCopiesAnnotation, if "true" on a GitRepo, lets its fleet.yaml files copy Secrets to clusters.
+	AllowSecretCopiesAnnotation = Prefix + "allow-secret-copies"
+)

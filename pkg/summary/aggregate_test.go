@@ -1,0 +1,75 @@
+package summary
+
+import (
+	"encoding/json"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
+)
+
+func readyOn(cluster, bundle string) *fleet.BundleDeployment {
+	bd := &fleet.BundleDeployment{
+		Spec: fleet.BundleDeploymentSpec{DeploymentID: "id", StagedDeploymentID: "id"},
+		Status: fleet.BundleDeploymentStatus{
+			AppliedDeploymentID: "id", Ready: true, NonModified: true, ResourceCounts: fleet.ResourceCounts{Ready: 1, DesiredReady: 1},
+			Resources: []fleet.BundleDeploymentResource{{APIVersion: "apps/v1", Kind: "Deployment", Namespace: "shop", Name: bundle}},
+		},
+	}
+	bd.Namespace, bd.Name = cluster, bundle
+	bd.Labels = map[string]string{fleet.ClusterNamespaceLabel: "ws", fleet.ClusterLabel: cluster}
+	return bd
+}
+
+func TestAggregateCountsClustersAndResources(t *testing.T) {
+	drifted := readyOn("b", "web")
+	drifted.Status.NonModified = false
+	drifted.Status.ModifiedStatus = []fleet.ModifiedStatus{{APIVersion: "apps/v1", Kind: "Deployment", Namespace: "shop", Name: "web", Create: true}}
+	var status fleet.StatusBase
+	ready, message := Aggregate(&status, nil, []*fleet.BundleDeployment{drifted, readyOn("a", "web"), readyOn("b", "db"), readyOn("a", "db")})
+	assert.False(t, ready)
+	assert.Equal(t, "Modified(1) [Bundle web]; deployment.apps shop/web missing", message)
+	assert.Equal(t, fleet.StatusDisplay{ReadyBundleDeployments: "3/4", State: "Modified", Message: message}, status.Display)
+	assert.Equal(t, []int{1, 2}, []int{status.ReadyClusters, status.DesiredReadyClusters})
+	assert.Equal(t, 2, status.PerClusterResourceCounts["ws/a"].Ready)
+	require.Len(t, status.Resources, 2)
+	assert.Equal(t, fleet.Resource{
+		APIVersion: "apps/v1", Kind: "Deployment", Type: "apps.deployment", ID: "shop/web", Namespace: "shop", Name: "web", State: "Missing",
+		PerClusterState: fleet.PerClusterState{Ready: []string{"ws/a"}, Missing: []string{"ws/b"}},
+	}, status.Resources[0])
+}
+
+func TestAggregateWaitsForBundles(t *testing.T) {
+	for _, test := range []struct {
+		ready    string
+		observed int64
+		state    string
+	}{{"True", 2, ""}, {"True", 1, "Pending"}, {"False", 2, "ErrApplied"}} {
+		bundle := &fleet.Bundle{Status: fleet.BundleStatus{ObservedGeneration: test.observed}}
+		bundle.Generation = 2
+		conditions.SetCondition(&bundle.Status.Conditions, fleet.BundleConditionReady, test.ready, "", "", time.Time{})
+		var status fleet.StatusBase
+		ready, _ := Aggregate(&status, []*fleet.Bundle{bundle}, []*fleet.BundleDeployment{readyOn("a", "web")})
+		assert.Equal(t, test.state == "", ready)
+		assert.Equal(t, test.state, status.Display.State)
+	}
+}
+
+func TestAggregateFitsIntoEtcd(t *testing.T) {
+	var deployments []*fleet.BundleDeployment
+	for i := range 6000 {
+		deployments = append(deployments, readyOn(fmt.Sprintf("%063d", i), fmt.Sprint(i)))
+	}
+	var status fleet.StatusBase
+	Aggregate(&status, nil, deployments)
+	encoded, err := json.Marshal(status)
+	require.NoError(t, err)
+	assert.Less(t, len(encoded), 1100<<10)
+	assert.True(t, status.Resources[0].IncompleteState)
+	assert.Equal(t, 6000, status.ResourceCounts.Ready)
+}

@@ -1,0 +1,115 @@
+package summary
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+)
+
+// maxResourcesBytes limits status.resources as JSON. Beyond it, entries are dropped and the rest is marked incomplete.
+const maxResourcesBytes = 512 << 10
+
+// resourceStates are ordered from best to worst.
+var resourceStates = []string{"Ready", "Unknown", "Pending", "WaitApplied", "NotReady", "Orphaned", "Modified", "Missing"}
+
+type resourceKey struct{ apiVersion, kind, namespace, name string }
+
+type resourceState struct {
+	state, message        string
+	failed, transitioning bool
+}
+
+// listResources merges what the agents report into one entry per resource.
+func listResources(deployments []*fleet.BundleDeployment) []fleet.Resource {
+	merged := map[resourceKey]*fleet.Resource{}
+	for _, bd := range deployments {
+		cluster := clusterOf(bd)
+		for key, reported := range statesOf(bd) {
+			r := merged[key]
+			if r == nil {
+				r = newResource(key)
+				merged[key] = r
+			}
+			r.IncompleteState = r.IncompleteState || bd.Status.IncompleteState
+			clusters := clustersIn(&r.PerClusterState, reported.state)
+			*clusters = append(*clusters, cluster)
+			if slices.Index(resourceStates, reported.state) > slices.Index(resourceStates, r.State) {
+				r.State, r.Message = reported.state, printable(reported.message, maxDetail)
+				r.Error, r.Transitioning = reported.failed, reported.transitioning
+			}
+		}
+	}
+	// Problems come first, so that the size limit drops resources that are ready.
+	return limitResources(slices.SortedFunc(maps.Values(merged), func(a, b *fleet.Resource) int {
+		return cmp.Or(slices.Index(resourceStates, b.State)-slices.Index(resourceStates, a.State),
+			cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.ID, b.ID), cmp.Compare(a.APIVersion, b.APIVersion))
+	}))
+}
+
+func statesOf(bd *fleet.BundleDeployment) map[resourceKey]resourceState {
+	unlisted := "Ready"
+	switch state := State(bd); {
+	case state == fleet.Pending:
+		unlisted = "Pending"
+	case state == fleet.WaitApplied, state == fleet.ErrApplied:
+		unlisted = "WaitApplied"
+	case state != fleet.Ready && bd.Status.IncompleteState:
+		unlisted = "Unknown"
+	}
+	states := make(map[resourceKey]resourceState, len(bd.Status.Resources))
+	for _, r := range bd.Status.Resources {
+		states[resourceKey{r.APIVersion, r.Kind, r.Namespace, r.Name}] = resourceState{state: unlisted}
+	}
+	for _, r := range bd.Status.NonReadyStatus {
+		states[resourceKey{r.APIVersion, r.Kind, r.Namespace, r.Name}] = resourceState{
+			state: "NotReady", message: strings.Join(r.Summary.Message, "; "), failed: r.Summary.Error, transitioning: r.Summary.Transitioning,
+		}
+	}
+	for _, r := range bd.Status.ModifiedStatus {
+		state := "Modified"
+		if r.Create {
+			state = "Missing"
+		} else if r.Delete {
+			state = "Orphaned"
+		}
+		states[resourceKey{r.APIVersion, r.Kind, r.Namespace, r.Name}] = resourceState{state: state}
+	}
+	return states
+}
+
+func newResource(key resourceKey) *fleet.Resource {
+	resourceType := key.kind
+	if group, _, found := strings.Cut(key.apiVersion, "/"); found {
+		resourceType = group + "." + key.kind
+	}
+	return &fleet.Resource{
+		APIVersion: key.apiVersion, Kind: key.kind, Namespace: key.namespace, Name: key.name,
+		Type: strings.ToLower(resourceType), ID: path.Join(key.namespace, key.name),
+	}
+}
+
+func clustersIn(s *fleet.PerClusterState, state string) *[]string {
+	// In the order of resourceStates.
+	lists := [...]*[]string{&s.Ready, &s.Unknown, &s.Pending, &s.WaitApplied, &s.NotReady, &s.Orphaned, &s.Modified, &s.Missing}
+	return lists[slices.Index(resourceStates, state)]
+}
+
+func limitResources(all []*fleet.Resource) (kept []fleet.Resource) {
+	size := 0
+	for _, r := range all {
+		encoded, err := json.Marshal(r)
+		if size += len(encoded) + len(`"incompleteState":true,,`); err != nil || size > maxResourcesBytes {
+			for i := range kept {
+				kept[i].IncompleteState = true
+			}
+			break
+		}
+		kept = append(kept, *r)
+	}
+	return kept
+}
