@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/git"
 	"github.com/rancher/fleet/pkg/names"
 )
 
@@ -23,6 +24,8 @@ type builder struct {
 	folder
 	files      *fileSet
 	copiedDirs int
+	// clone is the Git repository of the chart being added. It stays open for the chart's file:// dependencies.
+	clone *git.Checkout
 
 	bundle   *fleet.Bundle
 	warnings []string

@@ -33,7 +33,9 @@ func (b *builder) addCharts(ctx context.Context, spec *fleet.BundleSpec) error {
 	if len(sources) == 0 {
 		return errors.New("helm.repo is set without helm.chart: add the name of the chart")
 	}
+	defer b.closeClone()
 	for _, source := range sources {
+		b.closeClone()
 		added, err := b.addChart(ctx, source)
 		if err != nil {
 			return fmt.Errorf("helm.chart: %w", err)
@@ -46,6 +48,16 @@ func (b *builder) addCharts(ctx context.Context, spec *fleet.BundleSpec) error {
 		}
 	}
 	return nil
+}
+
+func (b *builder) closeClone() {
+	if b.clone == nil {
+		return
+	}
+	if err := b.clone.Close(); err != nil {
+		b.warnf("deleting the temporary clone of helm.chart: %v", err)
+	}
+	b.clone = nil
 }
 
 // chartSources returns the distinct charts of a bundle. The zero Source stands for the bundle's own folder.
@@ -90,7 +102,8 @@ func (b *builder) addChart(ctx context.Context, source fetch.Source) (chartDir, 
 		if err != nil {
 			return chartDir{}, err
 		}
-		return b.addFromCheckout(ctx, checkout{files}, path.Clean(remote.subdir), dest)
+		b.clone = files
+		return b.addFromCheckout(ctx, checkout{files.FS()}, path.Clean(remote.subdir), dest)
 	}
 	archive, err := b.downloads.archive(ctx, remote, b.auth())
 	if err != nil {

@@ -9,11 +9,11 @@ import (
 	"strings"
 
 	"helm.sh/helm/v3/pkg/chart"
-	"sigs.k8s.io/yaml"
 
 	"github.com/rancher/fleet/pkg/content"
 	"github.com/rancher/fleet/pkg/helmdeployer/fetch"
 	"github.com/rancher/fleet/pkg/helmdeployer/render"
+	"github.com/rancher/fleet/pkg/userfile"
 )
 
 const maxDependencyDepth = 8
@@ -102,7 +102,7 @@ func readChartMetadata(documents ...[]byte) (*chart.Metadata, error) {
 		if len(document) > maxConfigBytes {
 			return nil, &content.TooLargeError{What: "the chart metadata", Size: len(document), Limit: maxConfigBytes}
 		}
-		if err := yaml.Unmarshal(document, metadata); err != nil {
+		if err := userfile.Unmarshal(document, metadata); err != nil {
 			return nil, err
 		}
 	}

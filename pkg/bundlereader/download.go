@@ -3,14 +3,13 @@ package bundlereader
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"regexp"
 	"sync"
 	"time"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/git"
 	"github.com/rancher/fleet/pkg/helmdeployer/fetch"
 )
 
@@ -19,10 +18,11 @@ const maxDownloadTime = 30 * time.Minute
 
 // downloader fetches the remote charts of one Read, each only once per set of credentials.
 type downloader struct {
-	allowed  *regexp.Regexp
-	cloneGit func(context.Context, GitSource) (fs.FS, error)
-	deadline time.Time
-	total    *budget
+	allowed      *regexp.Regexp
+	git          *git.Client
+	skipHostKeys bool
+	deadline     time.Time
+	total        *budget
 
 	mu       sync.Mutex
 	archives map[string]func() ([]byte, error)
@@ -34,7 +34,10 @@ func newDownloader(ctx context.Context, opts Options, total *budget) (*downloade
 		// A chart server that hangs must leave time for the other bundles.
 		limit = time.Until(deadline) * 3 / 4
 	}
-	d := &downloader{cloneGit: opts.CloneGit, deadline: time.Now().Add(limit), total: total, archives: map[string]func() ([]byte, error){}}
+	d := &downloader{
+		git: cmp.Or(opts.Git, &git.Client{}), skipHostKeys: opts.InsecureSkipHostKeyCheck,
+		deadline: time.Now().Add(limit), total: total, archives: map[string]func() ([]byte, error){},
+	}
 	if opts.HelmRepoURLRegex != "" {
 		var err error
 		if d.allowed, err = regexp.Compile(opts.HelmRepoURLRegex); err != nil {
@@ -90,15 +93,16 @@ func (d *downloader) archive(ctx context.Context, remote *chartURL, auth Auth) (
 	return archive, remote.verify(archive)
 }
 
-func (d *downloader) clone(ctx context.Context, remote *chartURL, auth Auth) (files fs.FS, err error) {
-	if d.cloneGit == nil {
-		return nil, errors.New("charts in Git repositories are not enabled")
-	}
+func (d *downloader) clone(ctx context.Context, remote *chartURL, auth Auth) (files *git.Checkout, err error) {
 	err = d.request(ctx, remote.url, auth, func(ctx context.Context, auth Auth) (err error) {
 		if remote.sshKey != nil {
 			auth.SSHPrivateKey = remote.sshKey
 		}
-		files, err = d.cloneGit(ctx, GitSource{URL: remote.url, Ref: remote.ref, Auth: auth})
+		files, err = d.git.Clone(ctx, git.Remote{
+			URL: remote.url, Username: auth.Username, Password: auth.Password, SSHPrivateKey: auth.SSHPrivateKey,
+			KnownHosts: auth.SSHKnownHosts, InsecureSkipHostKeyCheck: d.skipHostKeys,
+			CABundle: auth.CABundle, InsecureSkipTLSVerify: auth.InsecureSkipVerify,
+		}, remote.ref)
 		return err
 	})
 	return files, err

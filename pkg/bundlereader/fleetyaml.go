@@ -1,6 +1,7 @@
 package bundlereader
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path"
@@ -12,7 +13,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
-	"github.com/rancher/fleet/pkg/target"
 	"github.com/rancher/fleet/pkg/userfile"
 )
 
@@ -127,6 +127,7 @@ func (b *builder) inlineValuesFiles(spec *fleet.BundleSpec) error {
 	return nil
 }
 
+// mergeValuesFile does not use userfile.Values, whose float64 numbers would round large integers.
 func mergeValuesFile(values *fleet.GenericMap, data []byte) (*fleet.GenericMap, error) {
 	documents, err := userfile.Documents(data)
 	if err != nil {
@@ -142,10 +143,9 @@ func mergeValuesFile(values *fleet.GenericMap, data []byte) (*fleet.GenericMap, 
 	return values, nil
 }
 
-// mergeValues merges by the same rules as target customizations.
 func mergeValues(base, over *fleet.GenericMap) *fleet.GenericMap {
-	return target.Merge(
-		fleet.BundleDeploymentOptions{Helm: &fleet.HelmOptions{Values: base}},
-		fleet.BundleDeploymentOptions{Helm: &fleet.HelmOptions{Values: over}},
-	).Helm.Values
+	if base == nil || over == nil {
+		return cmp.Or(base, over)
+	}
+	return &fleet.GenericMap{Data: userfile.MergeValues(base.Data, over.Data)}
 }

@@ -2,8 +2,6 @@ package bundlereader
 
 import (
 	"cmp"
-	"context"
-	"io/fs"
 	"maps"
 	"strings"
 
@@ -11,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/git"
 )
 
 // DefaultGroup is the ClusterGroup of bundles that have no targets.
@@ -51,15 +50,10 @@ type Options struct {
 	AuthByPath map[string]Auth
 	// HelmRepoURLRegex selects the URLs that receive credentials. If it is empty, none does.
 	HelmRepoURLRegex string
-	// CloneGit fetches a Git repository that helm.chart refers to.
-	CloneGit func(context.Context, GitSource) (fs.FS, error)
-}
-
-// GitSource is a Git repository that contains a chart.
-type GitSource struct {
-	// URL is the remote. Ref is a branch, tag or commit; empty means the default branch.
-	URL, Ref string
-	Auth     Auth
+	// Git clones the repositories that helm.chart refers to. If it is nil, the default limits apply.
+	Git *git.Client
+	// InsecureSkipHostKeyCheck accepts any SSH host key for those repositories.
+	InsecureSkipHostKeyCheck bool
 }
 
 // OptionsFor returns the options that follow from a GitRepo itself. The caller adds credentials and the commit label.

@@ -1,5 +1,5 @@
 // Package bundlereader turns the folders of a repository into Bundles, for both `fleet apply` and the GitRepo controller.
-// Repositories are untrusted: the reader stays inside the checkout, limits what it loads, and never writes to disk.
+// Repositories are untrusted: the reader stays inside the checkout, limits what it loads, and never modifies it.
 package bundlereader
 
 import (

@@ -57,7 +57,15 @@ func keepServerFields(have, want *fleet.Bundle) {
 	}
 }
 
-func (w *writer) put(have, want *fleet.Bundle) (*fleet.Bundle, outcome, error) {
+// Put creates or updates a single Bundle with its values inline, unless it is up to date. have is the existing Bundle, or nil.
+// The caller checks its owner.
+func (s Store) Put(have, want *fleet.Bundle) (*fleet.Bundle, error) {
+	keepServerFields(have, want)
+	stored, _, err := s.put(have, want)
+	return stored, err
+}
+
+func (s Store) put(have, want *fleet.Bundle) (*fleet.Bundle, outcome, error) {
 	if have != nil && isCurrent(have, want) {
 		return have, unchanged, nil
 	}
@@ -65,12 +73,12 @@ func (w *writer) put(have, want *fleet.Bundle) (*fleet.Bundle, outcome, error) {
 		return nil, 0, err
 	}
 	if have == nil {
-		stored, err := w.Bundles.Create(want)
+		stored, err := s.Bundles.Create(want)
 		return stored, created, err
 	}
 	next := have.DeepCopy()
 	next.Labels, next.Annotations, next.Spec = want.Labels, want.Annotations, want.Spec
-	stored, err := w.Bundles.Update(next)
+	stored, err := s.Bundles.Update(next)
 	return stored, updated, err
 }
 

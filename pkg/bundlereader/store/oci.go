@@ -12,6 +12,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/content"
+	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/ocistorage"
 )
 
@@ -44,7 +45,7 @@ func (w *writer) storeInRegistry(ctx context.Context, have, want *fleet.Bundle) 
 	}
 	want.Spec.Resources, want.Spec.ContentsID = nil, manifest.ID()
 	secret := w.registry.Secret(want.Namespace, manifest.ID())
-	stored, err := optional(w.Secrets.Get(secret.Namespace, secret.Name, metav1.GetOptions{}))
+	stored, err := kube.Optional(w.Secrets.Get(secret.Namespace, secret.Name, metav1.GetOptions{}))
 	if err != nil {
 		return fmt.Errorf("reading the artifact's Secret: %w", err)
 	}

@@ -149,7 +149,7 @@ func (w *writer) writeWithRetry(ctx context.Context, bundle *fleet.Bundle) (resu
 	// OnError does not return context errors reliably, so the last error is kept in err.
 	_ = retry.OnError(retry.DefaultRetry, lostRace, func() error {
 		if err = ctx.Err(); err == nil && have == nil {
-			have, err = optional(w.Bundles.Get(bundle.Namespace, bundle.Name, metav1.GetOptions{}))
+			have, err = kube.Optional(w.Bundles.Get(bundle.Namespace, bundle.Name, metav1.GetOptions{}))
 		}
 		if err == nil {
 			result, err = w.write(ctx, have, bundle.DeepCopy())
@@ -158,12 +158,4 @@ func (w *writer) writeWithRetry(ctx context.Context, bundle *fleet.Bundle) (resu
 		return err
 	})
 	return result, err
-}
-
-// optional turns NotFound into nil.
-func optional[T any](object *T, err error) (*T, error) {
-	if apierrors.IsNotFound(err) {
-		return nil, nil
-	}
-	return object, err
 }

@@ -72,7 +72,7 @@ func (s Store) readValues(have, want *fleet.Bundle) (*corev1.Secret, error) {
 	if want.Spec.ValuesHash == "" && (have == nil || have.Spec.ValuesHash == "") {
 		return nil, nil
 	}
-	secret, err := optional(s.Secrets.Get(want.Namespace, want.Name, metav1.GetOptions{}))
+	secret, err := kube.Optional(s.Secrets.Get(want.Namespace, want.Name, metav1.GetOptions{}))
 	if err != nil {
 		return nil, fmt.Errorf("reading the values Secret: %w", err)
 	}

@@ -75,11 +75,12 @@ func (f *fetcher) versionInRegistry(source Source) (string, error) {
 		return "", err
 	}
 	const scheme = registry.OCIScheme + "://"
-	tags, err := client.Tags(path.Join(strings.TrimPrefix(source.Repo, scheme), strings.TrimPrefix(source.Chart, scheme)))
-	if err != nil {
-		return "", fmt.Errorf("listing the versions: %w", plain(err))
+	ref := path.Join(strings.TrimPrefix(source.Repo, scheme), strings.TrimPrefix(source.Chart, scheme))
+	resolved, err := resolveReference(client, ref, source.Version)
+	if pinned(ref) {
+		return source.Version, err
 	}
-	return registry.GetTagMatchingVersionOrConstraint(tags, source.Version)
+	return strings.TrimPrefix(resolved, ref+":"), err
 }
 
 // withContext makes the requests of Helm's registry client, which takes no context, cancellable.

@@ -1,0 +1,120 @@
+package sources_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/rancher/fleet/e2e/stage"
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+)
+
+type files map[string]string
+
+func configMap(name, value string) string {
+	return fmt.Sprintf("apiVersion: v1\nkind: ConfigMap\nmetadata: {name: %s}\ndata: {value: %q}\n", name, value)
+}
+
+func (e *env) runApply(t *testing.T, tree files, args string) (string, error) {
+	t.Helper()
+	folder := fstest.MapFS{}
+	for name, text := range tree {
+		folder[name] = &fstest.MapFile{Data: []byte(text)}
+	}
+	cmd := exec.CommandContext(t.Context(), e.Binary(), append([]string{"apply", "--kubeconfig", e.Hub.Kubeconfig()}, strings.Fields(args)...)...)
+	cmd.Dir, cmd.Env = t.TempDir(), []string{}
+	require.NoError(t, os.CopyFS(cmd.Dir, folder))
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+func (e *env) apply(t *testing.T, tree files, args string) string {
+	t.Helper()
+	out, err := e.runApply(t, tree, args)
+	require.NoError(t, err, out)
+	return out
+}
+
+func (e *env) applyFails(t *testing.T, tree files, args string) string {
+	t.Helper()
+	out, err := e.runApply(t, tree, args)
+	require.Error(t, err, out)
+	return out
+}
+
+func TestApplyPacksAChartAndStoresValuesInASecret(t *testing.T) {
+	t.Parallel()
+	e, server := setup(t), newChartServer(t, "1.0.0")
+	const flags = "--username user --password-file .password --cacerts-file .ca --helm-repo-url-regex 127.0.0.1 "
+	chart := "helm: {repo: 'oci://" + server.host + "/charts/app'}\n"
+	tree := files{
+		".password": password + "\n", ".ca": server.ca, "local.yaml": "color: red",
+		"fleet.yaml": chart + "targetCustomizations: [{name: My cluster, clusterName: local, helm: {valuesFiles: [local.yaml]}}]",
+	}
+	assert.Equal(t, "bundle/packed created\n", e.apply(t, tree, flags+"--commit one packed"))
+	e.awaitValue(t, "packed", "1.0.0 red")
+	assert.Equal(t, "bundle/packed unchanged\n", e.apply(t, tree, flags+"--commit two packed"))
+	assert.Equal(t, "one", e.bundle(t, "packed").Labels[fleet.CommitLabel])
+	assert.Nil(t, e.bundle(t, "packed").Spec.Targets[0].Helm.Values)
+
+	tree["local.yaml"] = "color: blue"
+	assert.Equal(t, "bundle/packed configured\n", e.apply(t, tree, flags+"packed"))
+	e.awaitValue(t, "packed", "1.0.0 blue")
+
+	e.put(t, secrets, "Secret", "occupied", "stringData: {mine: data}")
+	assert.Contains(t, e.applyFails(t, tree, flags+"occupied"), "already exists with type Opaque")
+
+	tree["fleet.yaml"] = chart
+	e.apply(t, tree, flags+"packed")
+	e.awaitValue(t, "packed", "1.0.0 plain")
+	e.awaitGone(t, secrets, workspace, "packed")
+}
+
+func TestApplyPrunesOnlyAfterACompleteRun(t *testing.T) {
+	t.Parallel()
+	e := setup(t)
+	const args = "-l fleet.cattle.io/repo-name=shop shop apps/*"
+	e.apply(t, files{"apps/old/cm.yaml": configMap("moved", "old")}, args)
+	e.awaitValue(t, "moved", "old")
+
+	tree := files{
+		"apps/new/kustomization.yaml": "resources: [../../base]",
+		"base/kustomization.yaml":     "resources: [cm.yaml]", "base/cm.yaml": configMap("moved", "new"),
+		"apps/bad/cm.yaml": configMap("fixed", "yes"),
+	}
+	// The reader rejects the first, the API server the second.
+	for _, broken := range []string{"helm: [", "helm: {releaseName: NOT_VALID}"} {
+		tree["apps/bad/fleet.yaml"] = broken
+		assert.Contains(t, e.applyFails(t, tree, args), "bundle/shop-apps-new ")
+		assert.Nil(t, e.bundle(t, "shop-apps-old").DeletionTimestamp)
+	}
+	tree["apps/bad/fleet.yaml"] = ""
+	assert.Contains(t, e.apply(t, tree, args), "bundle/shop-apps-old pruned")
+	e.awaitGone(t, stage.Bundles, workspace, "shop-apps-old")
+	e.awaitValue(t, "moved", "new")
+	assert.Contains(t, e.apply(t, tree, args), "bundle/shop-apps-new unchanged")
+	assert.Equal(t, []fleet.OverwrittenResource{{Kind: "ConfigMap", Name: "moved"}}, e.bundle(t, "shop-apps-new").Spec.Overwrites)
+}
+
+func TestApplyStoresALargeBundleInARegistry(t *testing.T) {
+	t.Parallel()
+	e, server := setup(t), newChartServer(t)
+	noise := make([]byte, 2<<20)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
+	tree := files{"cm.yaml": configMap("large", "deployed"), "noise.bin": string(noise)}
+	assert.Contains(t, e.applyFails(t, tree, "large"), "use OCI storage")
+
+	e.put(t, secrets, "Secret", "storage", fmt.Sprintf("type: %s\nstringData: {reference: %q, username: %s, password: %s, cacerts: %q}",
+		fleet.SecretTypeOCIStorage, server.host, username, password, server.ca))
+	e.apply(t, tree, "--oci-registry-secret storage large")
+	e.awaitValue(t, "large", "deployed")
+	server.down.Store(true)
+	assert.Equal(t, "bundle/large unchanged\n", e.apply(t, tree, "--oci-registry-secret storage large"))
+}

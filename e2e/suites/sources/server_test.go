@@ -1,0 +1,76 @@
+package sources_test
+
+import (
+	"encoding/pem"
+	"io"
+	"log"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"sync/atomic"
+	"testing"
+
+	ociserver "github.com/google/go-containerregistry/pkg/registry"
+	"github.com/stretchr/testify/require"
+	"helm.sh/helm/v3/pkg/chart"
+	"helm.sh/helm/v3/pkg/chartutil"
+	"helm.sh/helm/v3/pkg/registry"
+	"helm.sh/helm/v3/pkg/repo"
+)
+
+const (
+	username, password = "user", "s3cret"
+	template           = `{apiVersion: v1, kind: ConfigMap, metadata: {name: "{{ .Release.Name }}"}, data: {value: "{{ .Chart.Version }} {{ .Values.color }}"}}`
+)
+
+// chartServer is a Helm repository and an OCI registry with a password and a private CA.
+type chartServer struct {
+	*httptest.Server
+	dir, host, ca string
+	down          atomic.Bool
+}
+
+func newChartServer(t *testing.T, versions ...string) *chartServer {
+	t.Helper()
+	s, routes := &chartServer{dir: t.TempDir()}, http.NewServeMux()
+	routes.Handle("/", http.FileServer(http.Dir(s.dir)))
+	routes.Handle("/v2/", ociserver.New(ociserver.Logger(log.New(io.Discard, "", 0))))
+	s.Server = httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch user, sent, _ := r.BasicAuth(); {
+		case s.down.Load():
+			w.WriteHeader(http.StatusServiceUnavailable)
+		case user != username || sent != password:
+			w.Header().Set("WWW-Authenticate", `Basic realm="charts"`)
+			w.WriteHeader(http.StatusUnauthorized)
+		default:
+			routes.ServeHTTP(w, r)
+		}
+	}))
+	t.Cleanup(s.Close)
+	s.host, s.ca = s.Listener.Addr().String(), string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw}))
+	for _, version := range versions {
+		s.publish(t, version)
+	}
+	return s
+}
+
+// publish packages, indexes and pushes a version of the chart "app" with Helm's own code.
+func (s *chartServer) publish(t *testing.T, version string) {
+	t.Helper()
+	file, err := chartutil.Save(&chart.Chart{
+		Metadata:  &chart.Metadata{APIVersion: chart.APIVersionV2, Name: "app", Version: version},
+		Raw:       []*chart.File{{Name: "values.yaml", Data: []byte("color: plain")}},
+		Templates: []*chart.File{{Name: "templates/cm.yaml", Data: []byte(template)}},
+	}, s.dir)
+	require.NoError(t, err)
+	index, err := repo.IndexDirectory(s.dir, "")
+	require.NoError(t, err)
+	require.NoError(t, index.WriteFile(s.dir+"/index.yaml", 0o600))
+
+	archive, err := os.ReadFile(file)
+	require.NoError(t, err)
+	client, err := registry.NewClient(registry.ClientOptHTTPClient(s.Client()), registry.ClientOptBasicAuth(username, password))
+	require.NoError(t, err)
+	_, err = client.Push(archive, s.host+"/charts/app:"+version)
+	require.NoError(t, err)
+}

@@ -1,0 +1,95 @@
+// Package helmop generates one Bundle for each HelmOp. The controller only resolves the chart's version; agents download the
+// chart. It owns the whole status of a HelmOp, with the conditions Accepted, Polled and Ready.
+package helmop
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	corecontrollers "github.com/rancher/wrangler/v3/pkg/generated/controllers/core/v1"
+	"github.com/rancher/wrangler/v3/pkg/kv"
+	"github.com/rancher/wrangler/v3/pkg/relatedresource"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/tools/record"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/desired"
+	fleetcontrollers "github.com/rancher/fleet/pkg/generated/controllers/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/names"
+)
+
+const (
+	controllerName = "helmop"
+	byHelmOp       = "helmop/deployments"
+	// statusDelay batches the reports of many clusters into one status update.
+	statusDelay = 500 * time.Millisecond
+)
+
+// Deps are the clients of the controller.
+type Deps struct {
+	HelmOps           fleetcontrollers.HelmOpController
+	Bundles           fleetcontrollers.BundleController
+	BundleDeployments fleetcontrollers.BundleDeploymentController
+	Policies          fleetcontrollers.PolicyController
+	Secrets           corecontrollers.SecretController
+	Events            record.EventRecorder
+}
+
+type handler struct {
+	Deps
+	versions *poller
+}
+
+// Register adds the controller's handlers. It must be called before the caches start.
+func Register(ctx context.Context, deps Deps) {
+	h := &handler{Deps: deps}
+	h.versions = newPoller(lookUpVersion, func(key string) { kube.Debounced(h.HelmOps, 0).Enqueue(kv.Split(key, "/")) })
+	go h.versions.queue.Run(ctx)
+
+	generator := desired.Generator[*fleet.HelmOp, *observed, fleet.HelmOpStatus]{
+		Owners: h.HelmOps, Status: statusOf, Observe: h.observe, Generate: generate, Apply: h.apply, Failed: writeFailed,
+	}
+	h.HelmOps.OnChange(ctx, controllerName, func(key string, op *fleet.HelmOp) (*fleet.HelmOp, error) {
+		switch {
+		case op == nil || op.DeletionTimestamp != nil:
+			h.versions.forget(key)
+			return op, h.finalize(op)
+		case !slices.Contains(op.Finalizers, names.HelmOpFinalizer):
+			return op, h.setFinalizers(op, append(slices.Clone(op.Finalizers), names.HelmOpFinalizer))
+		}
+		return op, generator.Reconcile(ctx, op)
+	})
+	h.BundleDeployments.Cache().AddIndexer(byHelmOp, func(bd *fleet.BundleDeployment) ([]string, error) {
+		if bd.Labels[fleet.HelmOpLabel] == "" {
+			return nil, nil
+		}
+		return []string{bd.Labels[fleet.BundleNamespaceLabel] + "/" + bd.Labels[fleet.BundleLabel]}, nil
+	})
+	kube.Watch(ctx, controllerName, h.affected, kube.Debounced(h.HelmOps, statusDelay), h.Bundles, h.BundleDeployments, h.Policies, h.Secrets)
+}
+
+func statusOf(op *fleet.HelmOp) *fleet.HelmOpStatus { return &op.Status }
+
+// affected returns the HelmOps that depend on an object.
+func (h *handler) affected(namespace, name string, obj runtime.Object) ([]relatedresource.Key, error) {
+	switch obj := obj.(type) {
+	case nil:
+		return nil, nil
+	case *fleet.Bundle: // also another owner's, which may be blocking the name
+		return []relatedresource.Key{{Namespace: namespace, Name: name}}, nil
+	case *fleet.BundleDeployment:
+		return []relatedresource.Key{{Namespace: obj.Labels[fleet.BundleNamespaceLabel], Name: obj.Labels[fleet.HelmOpLabel]}}, nil
+	case *corev1.Secret:
+		if namespace == kube.RancherNamespace && strings.HasPrefix(name, "tls-ca") {
+			namespace = ""
+		} else if obj.Type == fleet.SecretTypeBundleValues {
+			return nil, nil
+		}
+	}
+	return kube.Keys(h.HelmOps.Cache().List(namespace, labels.Everything()))
+}

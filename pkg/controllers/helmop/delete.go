@@ -1,0 +1,56 @@
+package helmop
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/names"
+)
+
+// finalize deletes the Bundle of a deleted HelmOp, and removes the finalizer once the Bundle is gone.
+func (h *handler) finalize(op *fleet.HelmOp) error {
+	if op == nil || !slices.Contains(op.Finalizers, names.HelmOpFinalizer) {
+		return nil
+	}
+	// The cache may not have seen a Bundle that was just created.
+	bundle, err := kube.Optional(h.Bundles.Get(op.Namespace, op.Name, metav1.GetOptions{}))
+	if err != nil {
+		return err
+	}
+	if !owns(op, bundle) {
+		return h.setFinalizers(op, slices.DeleteFunc(slices.Clone(op.Finalizers), func(f string) bool { return f == names.HelmOpFinalizer }))
+	}
+	if bundle.DeletionTimestamp == nil {
+		if err := kube.Deleted(h.Bundles.Delete(bundle.Namespace, bundle.Name, kube.ByUID(bundle.UID))); err != nil {
+			return fmt.Errorf("deleting Bundle %s/%s: %w", bundle.Namespace, bundle.Name, err)
+		}
+	}
+	_, err = kube.UpdateStatusOf(h.HelmOps, op, statusOf, func(status *fleet.HelmOpStatus) {
+		conditions.SetCondition(&status.Conditions, conditionReady, corev1.ConditionFalse, reasonDeleting,
+			fmt.Sprintf("waiting for Bundle %s to be deleted", bundle.Name), time.Now())
+	})
+	return err
+}
+
+// setFinalizers patches the metadata. An update would rewrite the spec, such as pollingInterval "60s" to "1m0s".
+func (h *handler) setFinalizers(op *fleet.HelmOp, finalizers []string) error {
+	list, err := json.Marshal(finalizers)
+	if err != nil {
+		return err
+	}
+	patch := fmt.Appendf(nil, `{"metadata":{"resourceVersion":%q,"finalizers":%s}}`, op.ResourceVersion, list)
+	if _, err = h.HelmOps.Patch(op.Namespace, op.Name, types.MergePatchType, patch); apierrors.IsConflict(err) {
+		return nil // the newer version is reconciled next
+	}
+	return kube.IgnoreNotFound(err)
+}

@@ -1,0 +1,95 @@
+package helmop
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/rancher/wrangler/v3/pkg/genericcondition"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/safetext"
+	"github.com/rancher/fleet/pkg/summary"
+)
+
+const conditionReady = "Ready"
+
+// Reasons of conditions and Events.
+const (
+	reasonInvalidSpec    = "InvalidSpec"
+	reasonInvalidSecret  = "InvalidSecret"
+	reasonBundleConflict = "BundleConflict"
+	reasonResolving      = "ResolvingVersion"
+	reasonLookupFailed   = "FailedToGetNewChartVersion"
+	reasonWriteFailed    = "FailedToPatchBundle"
+	reasonNewVersion     = "GotNewChartVersion"
+	reasonFieldsIgnored  = "FieldsIgnored"
+	reasonDeleting       = "Deleting"
+)
+
+// setStatus reports the deployments and, if blocked is set, why the Bundle does not match the spec.
+func (o *observed) setStatus(status *fleet.HelmOpStatus, blocked *problem) {
+	var bundles []*fleet.Bundle
+	if o.bundle != nil {
+		bundles = append(bundles, o.bundle)
+		status.Version = cmp.Or(o.bundle.Spec.Helm, &fleet.HelmOptions{}).Version
+	}
+	notReady := blocked
+	if ready, message := summary.Aggregate(&status.StatusBase, bundles, o.deployments); !ready && blocked == nil {
+		notReady = &problem{status.Display.State, message}
+	}
+	o.setCondition(status, conditionReady, notReady)
+	o.setAccepted(status, blocked)
+	o.setPolled(status)
+}
+
+func (o *observed) setAccepted(status *fleet.HelmOpStatus, blocked *problem) {
+	const kind = fleet.HelmOpAcceptedCondition
+	switch {
+	case blocked != nil:
+		state, value := fleet.ErrApplied, corev1.ConditionFalse
+		if blocked.reason == reasonResolving {
+			state, value = fleet.Pending, corev1.ConditionUnknown
+		}
+		status.Display.State, status.Display.Error = string(state), state == fleet.ErrApplied
+		status.Display.Message = safetext.Printable(blocked.message, conditions.MaxMessage)
+		conditions.SetCondition(&status.Conditions, kind, value, blocked.reason, blocked.message, o.now)
+	case hasFiles(&o.spec.BundleSpec):
+		conditions.SetCondition(&status.Conditions, kind, corev1.ConditionTrue, reasonFieldsIgnored,
+			"a HelmOp has no files, so resources and helm.valuesFiles are ignored: use helm.values or helm.valuesFrom", o.now)
+	default:
+		o.setCondition(status, kind, nil)
+	}
+}
+
+func hasFiles(spec *fleet.BundleSpec) bool {
+	return len(spec.Resources) > 0 || len(spec.Helm.ValuesFiles) > 0 ||
+		slices.ContainsFunc(spec.Targets, func(t fleet.BundleTarget) bool { return t.Helm != nil && len(t.Helm.ValuesFiles) > 0 })
+}
+
+func (o *observed) setPolled(status *fleet.HelmOpStatus) {
+	switch {
+	case o.pollingInterval() == 0:
+		status.Conditions = slices.DeleteFunc(status.Conditions, func(c genericcondition.GenericCondition) bool {
+			return c.Type == fleet.HelmOpPolledCondition
+		})
+	case o.poll != nil:
+		status.LastPollingTime = metav1.NewTime(o.poll.at).Rfc3339Copy()
+		o.setCondition(status, fleet.HelmOpPolledCondition, o.poll.problem())
+	}
+}
+
+// setCondition sets a condition to True if there is no problem.
+func (o *observed) setCondition(status *fleet.HelmOpStatus, kind string, p *problem) {
+	if p == nil {
+		conditions.SetCondition(&status.Conditions, kind, corev1.ConditionTrue, "", "", o.now)
+		return
+	}
+	conditions.SetCondition(&status.Conditions, kind, corev1.ConditionFalse, p.reason, p.message, o.now)
+}
+
+func writeFailed(o *observed, status *fleet.HelmOpStatus, err error) {
+	o.setStatus(status, problemOf(reasonWriteFailed, err))
+}
