@@ -13,6 +13,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"github.com/rancher/fleet/pkg/controllers/gitrepo"
+	"github.com/rancher/fleet/pkg/controllers/helmop"
 	"github.com/rancher/fleet/pkg/git"
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/kube/clientfactory"
@@ -75,6 +76,13 @@ func registerGitJob(ctx context.Context, hub *clientfactory.Hub, o GitJobOptions
 			Workers:     cmp.Or(o.Workers[hub.Fleet.GitRepo().GroupVersionKind()], clientfactory.DefaultWorkers),
 			SyncTimeout: o.SyncTimeout, InsecureSkipHostKeyChecks: o.InsecureSkipHostKeyChecks, DisableOCIStorage: o.DisableOCIStorage,
 		})
+	}
+	if !o.DisableHelmOps {
+		helmop.Register(ctx, helmop.Deps{
+			HelmOps: hub.Fleet.HelmOp(), Bundles: hub.Fleet.Bundle(), BundleDeployments: hub.Fleet.BundleDeployment(),
+			Policies: hub.Fleet.Policy(), Secrets: hub.Core.Secret(), Events: events,
+		})
+		o.Registry.MustRegister(helmop.NewCollector(hub.Fleet.HelmOp().Cache()))
 	}
 }
 
