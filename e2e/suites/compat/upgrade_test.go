@@ -1,0 +1,298 @@
+package compat_test
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"text/template"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/yaml"
+
+	"github.com/rancher/fleet/e2e/proc"
+	"github.com/rancher/fleet/e2e/stage"
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/names"
+)
+
+const timeout = 3 * time.Minute
+
+var (
+	// bundles are the names, and the namespaces, of the bundles in testdata.
+	bundles           = []string{"plain", "kustomized", "chart"}
+	bundleDeployments = fleet.SchemeGroupVersion.WithResource("bundledeployments")
+)
+
+// downstream is a registered cluster.
+type downstream struct {
+	*stage.Cluster
+	hub                             *stage.Cluster
+	workspace, name, agentNamespace string
+}
+
+func TestUpgradeFromTheFirstRelease(t *testing.T) {
+	oldRoot, oldProgram := buildRelease(t)
+	planes := stage.SharedClusters(t, stage.SharedPlane{Name: "hub"}, stage.SharedPlane{Name: "edge"})
+	s, err := stage.NewForSuite(planes[0].ControlPlane)
+	require.NoError(t, err)
+	newRoot, newProgram := s.Root, s.Program
+	s.Program, s.Env = filepath.Join(t.TempDir(), "fleet"), stage.Election(time.Minute, 50*time.Second, time.Second)
+	s.EndWithTest(t)
+	// The hub imports the local cluster. The other one registers with a token.
+	clusters := []downstream{
+		{planes[0], s.Hub, stage.LocalWorkspace, "local", stage.LocalAgentNamespace},
+		{planes[1], s.Hub, stage.Workspace, "edge", stage.SystemNamespace},
+	}
+
+	controller := install(t, s, oldRoot, oldProgram, "dev")
+	values, err := s.NewToken(stage.Until(t, timeout), stage.Workspace, "edge", fleet.ClusterRegistrationTokenSpec{
+		ClusterName: "edge", TTL: &metav1.Duration{Duration: time.Hour},
+	})
+	require.NoError(t, err)
+	require.NoError(t, s.JoinByAgent(stage.Until(t, timeout), planes[1], values, nil))
+	for _, c := range clusters {
+		_, err = s.RunPods(t.Context(), c.Cluster)
+		require.NoError(t, err)
+		_, err = c.Kube.CoreV1().ConfigMaps("default").Create(t.Context(), &corev1.ConfigMap{
+			ObjectMeta: metav1.ObjectMeta{Name: "values"}, Data: map[string]string{"values.yaml": "colour: red"},
+		}, metav1.CreateOptions{})
+		require.NoError(t, err)
+	}
+	var workloads, registrations []map[string]object
+	for _, c := range clusters {
+		c.awaitAgent(t, "dev")
+		c.applyBundles(t, false)
+		workloads, registrations = append(workloads, c.workloads(t)), append(registrations, c.registration(t))
+	}
+	output := jsonFields(t, s, oldProgram)
+
+	_, err = controller.Stop(timeout)
+	require.NoError(t, err)
+	install(t, s, newRoot, newProgram, "next")
+	for i, c := range clusters {
+		c.awaitAgent(t, "next")
+		c.awaitReconciled(t)
+		require.Equal(t, workloads[i], c.workloads(t), "workloads and Helm releases of %s", c.name)
+		require.Equal(t, registrations[i], c.registration(t), "registration of %s", c.name)
+	}
+	assert.Subset(t, jsonFields(t, s, oldProgram), output, "the released CLI against the upgraded hub")
+	assert.Subset(t, jsonFields(t, s, newProgram), output, "the JSON output of the current CLI")
+
+	for i, c := range clusters {
+		c.checkDriftCorrection(t)
+		c.applyBundles(t, true)
+		c.checkPruned(t, workloads[i])
+		c.checkUninstall(t)
+	}
+}
+
+// install installs or upgrades the hub. Processes start through a symlink, so running agents keep their binary until the new
+// image tag makes them replace their Pod.
+func install(t *testing.T, s *stage.Stage, root, program, tag string) *proc.Process {
+	require.NoError(t, os.Symlink(program, s.Program+".new"))
+	require.NoError(t, os.Rename(s.Program+".new", s.Program))
+	s.Root = root
+	ctx := stage.Until(t, timeout)
+	require.NoError(t, s.InstallHub(ctx, map[string]any{
+		"agentImage": map[string]any{"tag": tag}, "agentUpgrade": map[string]any{"soak": "0s"}, "agentHeartbeatInterval": "10s",
+	}))
+	controller, err := s.StartControllerAs(ctx, "controller-"+tag)
+	require.NoError(t, err)
+	return controller
+}
+
+// awaitAgent waits until the only agent Pod has the tag and has reported to the hub.
+func (c downstream) awaitAgent(t *testing.T, tag string) {
+	stage.AwaitWithin(t, timeout, "agent "+tag+" on "+c.name, func(ctx context.Context) (bool, string, error) {
+		pods, err := c.Kube.CoreV1().Pods(c.agentNamespace).List(ctx, metav1.ListOptions{LabelSelector: "app=fleet-agent"})
+		if err != nil || len(pods.Items) != 1 {
+			return false, "not exactly one Pod", err
+		}
+		cluster, err := stage.Get[fleet.Cluster](ctx, c.hub, stage.Clusters, c.workspace, c.name)
+		if err != nil || cluster == nil {
+			return false, "no Cluster", err
+		}
+		pod := pods.Items[0].Spec
+		return strings.HasSuffix(pod.Containers[0].Image, ":"+tag) && stage.Connected(cluster) &&
+			cluster.Status.Agent.Generation == stage.GenerationOf(pod), stage.Conditions(cluster.Status.Conditions), nil
+	})
+	c.awaitReady(t, names.AgentBundle(c.name))
+}
+
+func (c downstream) awaitReady(t *testing.T, bundles ...string) {
+	for _, name := range bundles {
+		stage.AwaitWithin(t, timeout, name+" is Ready on "+c.name, func(ctx context.Context) (bool, string, error) {
+			b, err := stage.Get[fleet.Bundle](ctx, c.hub, stage.Bundles, c.workspace, name)
+			if err != nil || b == nil {
+				return false, "no Bundle", err
+			}
+			return b.Status.ObservedGeneration == b.Generation && b.Status.Summary.Ready == 1, stage.Conditions(b.Status.Conditions), nil
+		})
+	}
+}
+
+// awaitReconciled clears status.ready and waits for the agent to set it again, which proves that it has read each release.
+func (c downstream) awaitReconciled(t *testing.T) {
+	namespace := c.object(t).Status.Namespace
+	for _, name := range bundles {
+		_, err := c.hub.Dynamic.Resource(bundleDeployments).Namespace(namespace).
+			Patch(t.Context(), name, types.MergePatchType, []byte(`{"status":{"ready":false}}`), metav1.PatchOptions{}, "status")
+		require.NoError(t, err)
+		stage.AwaitWithin(t, timeout, name+" is reconciled", func(ctx context.Context) (bool, string, error) {
+			bd, err := stage.Get[fleet.BundleDeployment](ctx, c.hub, bundleDeployments, namespace, name)
+			if err != nil || bd == nil {
+				return false, "no BundleDeployment", err
+			}
+			return bd.Status.Ready && bd.Status.NonModified, stage.Conditions(bd.Status.Conditions), nil
+		})
+	}
+	c.awaitReady(t, bundles...)
+}
+
+func (c downstream) object(t *testing.T) *fleet.Cluster {
+	cluster, err := stage.Get[fleet.Cluster](t.Context(), c.hub, stage.Clusters, c.workspace, c.name)
+	require.NoError(t, err)
+	require.NotNil(t, cluster)
+	return cluster
+}
+
+func (c downstream) applyBundles(t *testing.T, updated bool) {
+	source, err := template.New("bundles.yaml").Delims("[[", "]]").ParseFiles("testdata/bundles.yaml")
+	require.NoError(t, err)
+	var text bytes.Buffer
+	require.NoError(t, source.Execute(&text, struct{ Updated bool }{updated}))
+	var list []*unstructured.Unstructured
+	require.NoError(t, yaml.Unmarshal(text.Bytes(), &list))
+	for _, b := range list {
+		_, err := c.hub.Dynamic.Resource(stage.Bundles).Namespace(c.workspace).
+			Apply(t.Context(), b.GetName(), b, metav1.ApplyOptions{FieldManager: "test", Force: true})
+		require.NoError(t, err)
+	}
+	c.awaitReady(t, bundles...)
+}
+
+// object is what must survive an upgrade.
+type object struct {
+	UID types.UID
+	// Content is the spec or data as JSON.
+	Content string
+}
+
+// snapshot returns objects by "Kind namespace/name".
+func snapshot(t *testing.T, c *stage.Cluster, namespace string, resources ...schema.GroupVersionResource) map[string]object {
+	objects := map[string]object{}
+	for _, resource := range resources {
+		list, err := c.Dynamic.Resource(resource).Namespace(namespace).List(t.Context(), metav1.ListOptions{})
+		require.NoError(t, err)
+		for _, o := range list.Items {
+			content, err := json.Marshal([]any{o.Object["spec"], o.Object["data"]})
+			require.NoError(t, err)
+			objects[fmt.Sprintf("%s %s/%s", o.GetKind(), namespace, o.GetName())] = object{o.GetUID(), string(content)}
+		}
+	}
+	return objects
+}
+
+func (c downstream) workloads(t *testing.T) map[string]object {
+	objects, core := map[string]object{}, corev1.SchemeGroupVersion.WithResource
+	for _, namespace := range bundles {
+		maps.Copy(objects, snapshot(t, c.Cluster, namespace,
+			appsv1.SchemeGroupVersion.WithResource("deployments"), core("pods"), core("services"), core("configmaps"), core("secrets")))
+		delete(objects, "ConfigMap "+namespace+"/kube-root-ca.crt")
+	}
+	return objects
+}
+
+// registration returns the objects that registering again would replace.
+func (c downstream) registration(t *testing.T) map[string]object {
+	core := corev1.SchemeGroupVersion.WithResource
+	objects := snapshot(t, c.hub, c.workspace, stage.Clusters, stage.Registrations)
+	maps.Copy(objects, snapshot(t, c.hub, c.object(t).Status.Namespace, core("serviceaccounts")))
+	secrets := snapshot(t, c.Cluster, c.agentNamespace, core("secrets"))
+	for _, name := range []string{"fleet-agent", names.AgentIdentitySecret} {
+		key := "Secret " + c.agentNamespace + "/" + name
+		require.Contains(t, secrets, key)
+		objects[key] = secrets[key]
+	}
+	return objects
+}
+
+func (c downstream) checkDriftCorrection(t *testing.T) {
+	configMaps := c.Kube.CoreV1().ConfigMaps("plain")
+	_, err := configMaps.Patch(t.Context(), "web", types.MergePatchType, []byte(`{"data":{"kept":"edited"}}`), metav1.PatchOptions{})
+	require.NoError(t, err)
+	stage.AwaitWithin(t, timeout, "drift is corrected", func(ctx context.Context) (bool, string, error) {
+		cm, err := configMaps.Get(ctx, "web", metav1.GetOptions{})
+		return cm.Data["kept"] == "1", cm.Data["kept"], err
+	})
+}
+
+// checkPruned checks that the update removed the objects and fields named "dropped", and replaced nothing.
+func (c downstream) checkPruned(t *testing.T, before map[string]object) {
+	after := c.workloads(t)
+	for key, old := range before {
+		switch {
+		case strings.Contains(key, "sh.helm.release"):
+		case strings.HasSuffix(key, "/dropped"):
+			assert.Zero(t, after[key], key)
+		case strings.Contains(old.Content, "dropped"):
+			assert.Equal(t, old.UID, after[key].UID, key)
+			assert.NotContains(t, after[key].Content, "dropped", key)
+		case strings.HasSuffix(key, "/rendered"):
+			assert.Contains(t, after[key].Content, "float64 "+c.name+" red")
+		default:
+			assert.Equal(t, old, after[key], key)
+		}
+	}
+}
+
+func (c downstream) checkUninstall(t *testing.T) {
+	require.NoError(t, c.hub.Dynamic.Resource(stage.Bundles).Namespace(c.workspace).Delete(t.Context(), "chart", metav1.DeleteOptions{}))
+	stage.AwaitWithin(t, timeout, "the chart is uninstalled", func(context.Context) (bool, string, error) {
+		left := snapshot(t, c.Cluster, "chart", appsv1.SchemeGroupVersion.WithResource("deployments"), corev1.SchemeGroupVersion.WithResource("secrets"))
+		return len(left) == 0, fmt.Sprint(len(left), " objects"), nil
+	})
+}
+
+// jsonFields runs CLI commands and returns the path and type of every field that they print.
+func jsonFields(t *testing.T, s *stage.Stage, program string) (fields []string) {
+	var walk func(path string, value any)
+	walk = func(path string, value any) {
+		fields = append(fields, fmt.Sprintf("%s %T", path, value))
+		switch v := value.(type) {
+		case map[string]any:
+			for key, inner := range v {
+				walk(path+"."+key, inner)
+			}
+		case []any:
+			for _, inner := range v {
+				walk(path+"[]", inner)
+			}
+		}
+	}
+	for _, command := range []string{"cluster list -o json", "bundle explain -o json fleet-default/chart"} {
+		cmd := exec.CommandContext(t.Context(), program, strings.Fields(command)...)
+		cmd.Env, cmd.Stderr = []string{"KUBECONFIG=" + s.Hub.Kubeconfig()}, t.Output()
+		out, err := cmd.Output()
+		require.NoError(t, err, command)
+		var value any
+		require.NoError(t, json.Unmarshal(out, &value), command)
+		walk(command+": ", value)
+	}
+	return fields
+}

@@ -1,0 +1,188 @@
+package content_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	applycorev1 "k8s.io/client-go/applyconfigurations/core/v1"
+
+	"github.com/rancher/fleet/e2e/stage"
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+)
+
+// Not parallel: it crashes the shared agent.
+func TestABundleThatExhaustsTheAgentIsQuarantined(t *testing.T) {
+	e := sharedEnv(t)
+	chart := func(size int) files {
+		return files{"Chart.yaml": chartYAML, "templates/cm.yaml": configMap("cm", fmt.Sprintf(`{{ repeat %d "x" }}`, size))}
+	}
+	e.apply(t, newBundle("oversized", chart(2*addressSpace)))
+	e.apply(t, newBundle("neighbour", chart(1)))
+	e.awaitMessage(t, "oversized", "the agent crashed or ran out of memory")
+	assert.Contains(t, e.explain(t, "oversized"), "the end of its quarantine")
+
+	processes := len(e.Processes())
+	e.apply(t, newBundle("neighbour", chart(2)))
+	e.awaitReady(t, "neighbour")
+	e.apply(t, newBundle("oversized", chart(1)))
+	e.awaitReady(t, "oversized")
+	assert.Len(t, e.Processes(), processes, "the agent restarted again")
+}
+
+func TestAnOwnershipConflictIsRetried(t *testing.T) {
+	t.Parallel()
+	e, name := sharedEnv(t), "conflict"
+	require.NoError(t, e.EnsureNamespace(t.Context(), name))
+	configMaps := e.Hub.Kube.CoreV1().ConfigMaps(name)
+	_, err := configMaps.Create(t.Context(), &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "cm"}}, metav1.CreateOptions{})
+	require.NoError(t, err)
+	e.apply(t, newBundle(name, files{"cm.yaml": configMap("cm", "1")}))
+	e.awaitMessage(t, name, "invalid ownership metadata")
+	assert.Contains(t, e.explain(t, name), "the agent retries")
+
+	require.NoError(t, configMaps.Delete(t.Context(), "cm", metav1.DeleteOptions{}))
+	e.awaitReady(t, name)
+	e.awaitValue(t, name, "cm", "1")
+}
+
+func TestAnAtomicUpgradeRecoversWhenTheQuotaIsLifted(t *testing.T) {
+	t.Parallel()
+	e, name := sharedEnv(t), "quota"
+	apply := func(content files) {
+		b := newBundle(name, content)
+		b.Spec.Helm = &fleet.HelmOptions{Atomic: true}
+		e.apply(t, b)
+	}
+	apply(files{"a.yaml": configMap("a", "1")})
+	e.awaitReady(t, name)
+	quotas := e.Hub.Kube.CoreV1().ResourceQuotas(name)
+	_, err := quotas.Create(t.Context(), &corev1.ResourceQuota{
+		ObjectMeta: metav1.ObjectMeta{Name: name},
+		Spec:       corev1.ResourceQuotaSpec{Hard: corev1.ResourceList{corev1.ResourceConfigMaps: resource.MustParse("1")}},
+	}, metav1.CreateOptions{})
+	require.NoError(t, err)
+	await(t, "the quota is enforced", func(ctx context.Context) (bool, string, error) {
+		quota, err := quotas.Get(ctx, name, metav1.GetOptions{})
+		return len(quota.Status.Used) > 0, "no usage yet", err
+	})
+
+	apply(files{"a.yaml": configMap("a", "2"), "b.yaml": configMap("b", "2")})
+	e.awaitMessage(t, name, "exceeded quota")
+	rolledBack := e.awaitValue(t, name, "a", "1")
+	require.NoError(t, quotas.Delete(t.Context(), name, metav1.DeleteOptions{}))
+	e.awaitReady(t, name)
+	assert.Equal(t, rolledBack.UID, e.awaitValue(t, name, "a", "2").UID)
+}
+
+func TestTheCauseOfALongErrorReachesTheHub(t *testing.T) {
+	t.Parallel()
+	e, name := sharedEnv(t), "immutable"
+	const job = "apiVersion: batch/v1\nkind: Job\nmetadata: {name: migrate}\n" +
+		"spec: {template: {spec: {restartPolicy: Never, containers: [{name: main, image: 'migrate:%d'}]}}}"
+	e.apply(t, newBundle(name, files{"job.yaml": fmt.Sprintf(job, 1)}))
+	e.awaitReady(t, name)
+	changed := newBundle(name, files{"job.yaml": fmt.Sprintf(job, 2)})
+	e.apply(t, changed)
+	e.awaitMessage(t, name, "field is immutable")
+	explained := e.explain(t, name)
+	assert.Contains(t, explained, "field is immutable")
+	assert.Contains(t, explained, "helm.force")
+	assert.NotContains(t, explained, "not ready yet")
+
+	changed.Spec.Helm = &fleet.HelmOptions{Force: true}
+	e.apply(t, changed)
+	e.awaitReady(t, name)
+}
+
+func TestSkippedInputIsReportedAsAWarning(t *testing.T) {
+	t.Parallel()
+	e, name := sharedEnv(t), "warnings"
+	b := newBundle(name, files{"cm.yaml": configMap("cm", "1"), "settings.json": `{"interval": "daily"}`, "cm.yamll": configMap("typo", "1")})
+	b.Spec.NamespaceLabels = map[string]string{"team": "shop", "pod-security.kubernetes.io/enforce": "restricted"}
+	e.apply(t, b)
+	e.awaitReady(t, name)
+	explained := e.explain(t, name)
+	for _, skipped := range []string{"settings.json", "cm.yamll", "pod-security.kubernetes.io/enforce"} {
+		assert.Contains(t, explained, skipped)
+	}
+	e.apply(t, newBundle(name, files{"cm.yaml": configMap("cm", "1")}))
+	e.awaitReady(t, name)
+	assert.Empty(t, e.status(t, name).Warnings)
+}
+
+func TestChangedValuesFromRedeploys(t *testing.T) {
+	t.Parallel()
+	e, name := sharedEnv(t), "values-from"
+	core, options := e.Hub.Kube.CoreV1(), metav1.ApplyOptions{FieldManager: "test"}
+	set := func(user, password string) {
+		_, err := core.ConfigMaps(name).Apply(t.Context(),
+			applycorev1.ConfigMap("values", name).WithData(map[string]string{"values.yaml": "user: " + user}), options)
+		require.NoError(t, err)
+		_, err = core.Secrets(name).Apply(t.Context(),
+			applycorev1.Secret("values", name).WithStringData(map[string]string{"values.yaml": "password: " + password}), options)
+		require.NoError(t, err)
+	}
+	b := newBundle(name, files{
+		"Chart.yaml":        chartYAML,
+		"templates/cm.yaml": configMap("cm", `{{ .Values.user }}:{{ required "no password" .Values.password }}`),
+	})
+	source := fleet.LocalObjectReference{Name: "values"}
+	b.Spec.Helm = &fleet.HelmOptions{ValuesFrom: []fleet.ValuesFrom{
+		{ConfigMapKeyRef: &fleet.ConfigMapKeySelector{LocalObjectReference: source}},
+		{SecretKeyRef: &fleet.SecretKeySelector{LocalObjectReference: source}},
+	}}
+	e.apply(t, b)
+	e.awaitMessage(t, name, "not found")
+	require.NoError(t, e.EnsureNamespace(t.Context(), name))
+	for _, values := range [][2]string{{"a", "one"}, {"b", "one"}, {"b", "two"}} {
+		set(values[0], values[1])
+		e.awaitValue(t, name, "cm", values[0]+":"+values[1])
+		e.awaitReady(t, name)
+	}
+	set("b", "")
+	e.awaitMessage(t, name, "no password")
+	set("b", "two")
+	e.awaitReady(t, name)
+}
+
+func TestAnObjectMovedBetweenBundlesKeepsItsUID(t *testing.T) {
+	t.Parallel()
+	e, namespace := sharedEnv(t), "move"
+	bundle := func(name string, objects ...string) *fleet.Bundle {
+		content := files{}
+		for _, object := range append(objects, name) {
+			content[object+".yaml"] = configMap(object, name)
+		}
+		b := newBundle(name, content)
+		b.Spec.DefaultNamespace = namespace
+		return b
+	}
+	e.apply(t, bundle("move-a", "moved"))
+	e.apply(t, bundle("move-b"))
+	e.awaitReady(t, "move-a")
+	e.awaitReady(t, "move-b")
+	uid := e.awaitValue(t, namespace, "moved", "move-a").UID
+	requireMovedTo := func(name string) {
+		t.Helper()
+		e.awaitReady(t, name)
+		require.Equal(t, uid, e.awaitValue(t, namespace, "moved", name).UID)
+	}
+
+	// Both bundles change together, as with one `kubectl apply`.
+	e.apply(t, bundle("move-a"))
+	e.apply(t, bundle("move-b", "moved"))
+	e.awaitReady(t, "move-a")
+	requireMovedTo("move-b")
+
+	// A renamed bundle: the new one is blocked until the old one is deleted.
+	e.apply(t, bundle("move-c", "moved"))
+	e.awaitMessage(t, "move-c", "invalid ownership metadata")
+	require.NoError(t, e.Hub.Dynamic.Resource(stage.Bundles).Namespace(workspace).Delete(t.Context(), "move-b", metav1.DeleteOptions{}))
+	requireMovedTo("move-c")
+}
