@@ -78,12 +78,13 @@ func TestSkippedInputIsReported(t *testing.T) {
 	a := configMap("a", "x")
 	for want, files := range map[string]fileTexts{
 		`skipped "tool.json": it has no apiVersion and kind`: {"a.yaml": a, "tool.json": `{"interval": 7}`, "README.md": "x", ".gitignore": "x"},
-		`skipped "b.YML": only .yaml`:                        {"a.yaml": a, "b.YML": configMap("b", "x")},
-		`skipped the document at line 8 of "a.yaml"`:         {"a.yaml": a + "---\nreplicas: 2\n"},
-		`skipped the chart in "web/"`:                        {"a.yaml": a, "web/Chart.yaml": appChartYAML, "web/charts/sub/Chart.yaml": subChartYAML},
-		`skipped "base/kustomization.yaml"`:                  {"base/a.yaml": a, "base/kustomization.yaml": "resources: [a.yaml]"},
-		`skipped an object in "h.yaml"`:                      {"a.yaml": a, "h.yaml": configMapHook("h", "pre-instal")},
-		`skipped dependency "sub"`:                           {"templates/a.yaml": a, "Chart.yaml": appChartYAML + "dependencies: [{name: sub, version: 1.0.0}]"},
+		`"b.yaml" is empty`:                          {"a.yaml": a, "b.yaml": "\n", "c.yaml": "# commented out"},
+		`skipped "b.YML": only .yaml`:                {"a.yaml": a, "b.YML": configMap("b", "x")},
+		`skipped the document at line 8 of "a.yaml"`: {"a.yaml": a + "---\nreplicas: 2\n"},
+		`skipped the chart in "web/"`:                {"a.yaml": a, "web/Chart.yaml": appChartYAML, "web/charts/sub/Chart.yaml": subChartYAML},
+		`skipped "base/kustomization.yaml"`:          {"base/a.yaml": a, "base/kustomization.yaml": "resources: [a.yaml]"},
+		`skipped an object in "h.yaml"`:              {"a.yaml": a, "h.yaml": configMapHook("h", "pre-instal")},
+		`skipped dependency "sub"`:                   {"templates/a.yaml": a, "Chart.yaml": appChartYAML + "dependencies: [{name: sub, version: 1.0.0}]"},
 	} {
 		objects, warnings, err := renderedKeys(t, files.job())
 		require.NoError(t, err, want)

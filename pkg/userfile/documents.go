@@ -74,7 +74,7 @@ func parse(source []byte, line int) ([]Document, error) {
 		err = checkTrailing(source)
 	}
 	if err != nil {
-		return nil, syntaxError(err, line)
+		return nil, fmt.Errorf("%w%s", syntaxError(err, line), likelyCause(source))
 	}
 	if string(value) == "null" {
 		return nil, nil
@@ -113,6 +113,19 @@ func checkTrailing(source []byte) error {
 		return errors.New("unexpected text after the first value: check the indentation, and separate documents with ---")
 	}
 	return nil
+}
+
+// likelyCause names leftovers of copying and pasting, which the parser's messages do not.
+func likelyCause(source []byte) string {
+	switch {
+	case bytes.HasPrefix(source, []byte("```")):
+		return " (remove the Markdown code fence)"
+	case bytes.Contains(source, []byte("\n\t")):
+		return " (indent with spaces, not tabs)"
+	case bytes.ContainsRune(source, '\u00A0'):
+		return " (the document contains a non-breaking space)"
+	}
+	return ""
 }
 
 var lineNumber = regexp.MustCompile(`(?m)^ *line \d+`)

@@ -84,6 +84,9 @@ func TestDamagedFilesAreRejected(t *testing.T) {
 		"\xff\xfea":                       "incomplete UTF-16",
 		"\xff\xfe\x3d\xd8":                "incomplete UTF-16",
 		"apiVersion: v1\nKind: Pod\n":     "document 1 (line 1): it has no kind",
+		"a:\n\tb: 1\n":                    "not tabs",
+		"a:\u00A01\nb: 2\n":               "non-breaking space",
+		"```yaml\na: 1\n```":              "code fence",
 		"kind: Pod\n":                     "the Pod has no apiVersion",
 		"{apiVersion: v1, kind: List, items: [{a: 1}]}": "item 0 of the List: it has no kind",
 	} {

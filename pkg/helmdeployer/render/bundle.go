@@ -40,6 +40,8 @@ type Bundle struct {
 	sources map[*unstructured.Unstructured]string
 	// skipped are the files that are not deployed, or only in part.
 	skipped []content.File
+	// skipsDocuments is set if one of them has a document without apiVersion and kind.
+	skipsDocuments bool
 	// generatedChart is set if the bundle has no chart of its own.
 	generatedChart bool
 	// ignoresKustomization is set by keepUpstreamStyle.

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"path"
@@ -64,6 +65,9 @@ func (b *Bundle) readManifest(budget *userfile.Budget, file content.File) error 
 	if err := checkSize(budget, file.Data); err != nil {
 		return err
 	}
+	if len(bytes.TrimSpace(file.Data)) == 0 {
+		b.warnf("%.120q is empty: add its objects, or delete it", file.Name)
+	}
 	objects, skipped, err := decode(file.Data)
 	if err != nil {
 		return err
@@ -75,7 +79,7 @@ func (b *Bundle) readManifest(budget *userfile.Budget, file content.File) error 
 	if len(skipped) == 0 {
 		return nil
 	}
-	b.skipped = append(b.skipped, file)
+	b.skipped, b.skipsDocuments = append(b.skipped, file), true
 	if len(objects) == 0 {
 		b.warnf("skipped %.120q: it has no apiVersion and kind; add them, or list the file in .fleetignore", file.Name)
 		return nil

@@ -65,8 +65,7 @@ func (r *Result) Retained(manifest string) ([]*unstructured.Unstructured, error)
 		return nil, err
 	}
 	// Our first version recorded no file names, and rejected documents without a kind: any of the objects may have become one.
-	if !isFromUpstream(manifest) && !strings.Contains(manifest, "\n"+fileComment) &&
-		slices.ContainsFunc(skipped, func(file content.File) bool { return isYAML(file.Name) }) {
+	if !isFromUpstream(manifest) && !strings.Contains(manifest, "\n"+fileComment) && r.finish.Bundle.skipsDocuments {
 		return removed, nil
 	}
 	declared := r.declaredOutsideRelease()

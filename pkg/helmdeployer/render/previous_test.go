@@ -50,6 +50,7 @@ func TestRetainedObjects(t *testing.T) {
 		"changed extension":          {current, file("b.YAML", configMap("b", "x")), "b"},
 		"hook":                       {firstVersion, file("b.yaml", hook), "b"},
 		"unknown hook":               {firstVersion, file("b.yaml", strings.Replace(hook, "pre-delete", "crd-install", 1)), "b"},
+		"unrelated chart":            {firstVersion, file("web/Chart.yaml", "name: web"), ""},
 		"no recorded file names":     {firstVersion, file("b.yaml", "404: Not Found"), "bc"},
 		"upstream, unrelated file":   {upstream, file("tool.json", `{"a": 1}`), ""},
 		"upstream, type was deleted": {upstream, file("b.yaml", "metadata: {name: b}"), "b"},
