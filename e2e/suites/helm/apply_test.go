@@ -91,6 +91,20 @@ func TestMigrationKeepsPodTemplates(t *testing.T) {
 	assert.Equal(t, "Apply", b.field(deployments, "web", `{.metadata.managedFields[?(@.manager=="fleetagent")].operation}`))
 }
 
+// Charts often render an unset value as null.
+func TestNullInACustomResource(t *testing.T) {
+	b := newBed(t)
+	const group = "nulls.example.com"
+	crd := definition(group, "  - {name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, properties: {spec: {type: object, "+
+		"properties: {size: {type: integer}, tags: {type: object, additionalProperties: {type: string}}}}}}}}\n")
+	for _, step := range []struct{ spec, want string }{
+		{"{size: 1, tags: null}", "1"}, {"{size: 2, tags: {a: b}}", "2b"}, {"{size: 3, tags: {}}", "3"}, {"{size: null, tags: null}", ""},
+	} {
+		b.deploy(b.app(crd, "apiVersion: "+group+"/v1\nkind: Widget\nmetadata: {name: a}\nspec: "+step.spec))
+		assert.Equal(t, step.want, b.field(schema.GroupVersionResource{Group: group, Version: "v1", Resource: "widgets"}, "a", "{.spec.size}{.spec.tags.a}"))
+	}
+}
+
 func TestUpstreamStringDataIsPruned(t *testing.T) {
 	b := newBed(t)
 	b.deploy(b.app(webSecret("a: x, b: z")))

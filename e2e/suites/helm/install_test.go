@@ -5,9 +5,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sirupsen/logrus"
+	logtest "github.com/sirupsen/logrus/hooks/test"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/helmdeployer"
@@ -80,4 +84,32 @@ func TestRetriesKeepTheDeployedRevision(t *testing.T) {
 	assert.Equal(t, "x", b.value("old"))
 	require.NoError(t, b.Uninstall(b.ctx(), job.Name))
 	assert.Empty(t, b.value("old")+b.value("new"))
+}
+
+func TestFailedHookIsLoggedAndRunsAgain(t *testing.T) {
+	b := newBed(t)
+	logs := logtest.NewGlobal()
+	defer logrus.StandardLogger().ReplaceHooks(logrus.LevelHooks{})
+	b.applyAs("kubectl", schema.GroupVersionResource{Version: "v1", Resource: "serviceaccounts"}, "{apiVersion: v1, kind: ServiceAccount, metadata: {name: default}}")
+	job := b.chart(configMap("c", "x"), `apiVersion: v1
+kind: Pod
+metadata:
+  name: task
+  annotations: {helm.sh/hook: pre-install, helm.sh/hook-delete-policy: hook-succeeded, helm.sh/hook-output-log-policy: hook-failed}
+spec: {restartPolicy: Never, containers: [{name: c, image: none}]}
+`)
+	// There is no kubelet, so the test finishes a pending Pod whenever the deployer starts to wait.
+	deploy := func(phase string) error {
+		_, err := b.Deploy(helmdeployer.OnWait(b.ctx(), func() func() {
+			patch := `[{"op":"test","path":"/status/phase","value":"Pending"},{"op":"replace","path":"/status/phase","value":"` + phase + `"}]`
+			_, _ = b.Kube.CoreV1().Pods(b.namespace).Patch(b.ctx(), "task", types.JSONPatchType, []byte(patch), metav1.PatchOptions{}, "status")
+			return func() {}
+		}), job)
+		return err
+	}
+	require.ErrorContains(t, deploy("Failed"), "pod task failed")
+	require.NotNil(t, logs.LastEntry())
+	assert.Equal(t, "Hook log", logs.LastEntry().Message)
+	require.NoError(t, deploy("Succeeded"))
+	assert.Equal(t, "x", b.value("c"))
 }

@@ -141,3 +141,14 @@ func TestObjectsOfASkippedFileAreKept(t *testing.T) {
 	assert.Contains(t, b.field(configMaps, "skipped", "{.metadata.labels}"), `prune":"false"`, "so that it is not reported as extra")
 	assert.Empty(t, b.value("dropped"))
 }
+
+func TestTakeOwnershipKeepsTheOtherBundlesFields(t *testing.T) {
+	b := newBed(t)
+	b.deploy(b.app(webSecret("a: x, b: x")))
+	overlay := b.bundle("overlay", webSecret("c: x"))
+	overlay.Options.Helm = &fleet.HelmOptions{TakeOwnership: true}
+	b.deploy(overlay)
+	assert.JSONEq(t, `{"a":"eA==","b":"eA==","c":"eA=="}`, b.field(secrets, "web", "{.data}"))
+	b.deploy(b.app(webSecret("a: x")))
+	assert.JSONEq(t, `{"a":"eA==","c":"eA=="}`, b.field(secrets, "web", "{.data}"))
+}

@@ -18,6 +18,8 @@ const (
 	FieldManager = "fleetagent"
 	// helmManager is the field manager of the helm command.
 	helmManager = "helm"
+	// sharedManager owns the fields that another bundle applied to an object before this one took it over.
+	sharedManager = "fleetagent-shared"
 )
 
 // clientSideManagers are the names under which Fleet writes without server-side apply.
@@ -82,7 +84,7 @@ func (m *managers) migrate(ch change) (changed bool) {
 	ours := m.applier(FieldManager)
 	before := ours.set
 	for _, entry := range m.entries {
-		if !entry.isClientSide() && !entry.appliesAs(helmManager) {
+		if !entry.isClientSide() && !entry.appliesAs(helmManager) && !entry.appliesAs(sharedManager) {
 			continue // autoscalers, status writers and deliberate co-owners keep their fields
 		}
 		taken := ch.dropped(entry.set)
@@ -102,6 +104,15 @@ func (m *managers) migrate(ch change) (changed bool) {
 		}
 	}
 	return changed || !ours.set.Equals(before)
+}
+
+// setAside protects the fields that only another release declares. All bundles apply as FieldManager, so taking an object
+// over would delete them. It reports whether anything changed.
+func (m *managers) setAside(ch change) bool {
+	ours, shared := m.applier(FieldManager), m.applier(sharedManager)
+	theirs := filter(ours.set, func(path fieldpath.Path) bool { return !declares(ch.desired, path) })
+	ours.set, shared.set = ours.set.Difference(theirs), shared.set.Union(theirs)
+	return !theirs.Empty()
 }
 
 // setManagers replaces the managedFields of an object, provided that it has not changed since it was read.

@@ -43,7 +43,9 @@ func (c *Client) applyExisting(info *resource.Info, ch change) error {
 	if ch.isNoop(managers.fields(FieldManager)) {
 		return nil
 	}
-	if managers.migrate(ch) {
+	_, foreign := c.whose(ch.live)
+	setAside := foreign && managers.setAside(ch)
+	if managers.migrate(ch) || setAside {
 		migrated, err := c.setManagers(info, ch.live, managers)
 		if err != nil {
 			return err
