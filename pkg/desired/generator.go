@@ -45,6 +45,8 @@ type Generator[T generic.RuntimeMetaObject, O, S any] struct {
 	Apply func(observed O, objs []runtime.Object) error
 	// Failed, if set, reports an error of Generate or of the apply. The generated status is not written in that case.
 	Failed func(observed O, status *S, err error)
+	// Recent, if set, records the status write, for controllers that must not act on an older cached owner.
+	Recent *kube.Recent[T]
 	// PruneOnDelete removes the objects of a deleted owner, for sets that ownerReferences cannot cover.
 	PruneOnDelete bool
 }
@@ -79,13 +81,16 @@ func (g Generator[T, O, S]) Reconcile(ctx context.Context, owner T) error {
 	if err = g.apply(ctx, owner, observed); errors.Is(err, Keep) {
 		return nil
 	}
-	_, statusErr := kube.UpdateStatusOf(g.Owners, owner, g.Status, func(status *S) {
+	updated, statusErr := kube.UpdateStatusOf(g.Owners, owner, g.Status, func(status *S) {
 		if err == nil {
 			_, *status, _ = g.Generate(observed, *status) // its error was handled in the first run
 		} else if g.Failed != nil {
 			g.Failed(observed, status, err)
 		}
 	})
+	if g.Recent != nil && !reflect.ValueOf(updated).IsNil() {
+		g.Recent.Wrote(updated)
+	}
 	return errors.Join(err, statusErr)
 }
 

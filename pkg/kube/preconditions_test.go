@@ -82,7 +82,7 @@ func TestEachDeletionByUIDIsJudged(t *testing.T) {
 // deletion from one that found nothing.
 func isJudged(around []string, path string) bool {
 	if len(around) == 1 {
-		return strings.HasSuffix(path, "clusterregistrationtoken/apply.go")
+		return strings.HasSuffix(path, "clusterregistrationtoken/token.go")
 	}
 	return around[1] == "Deleted" || around[1] == "removed"
 }

@@ -33,7 +33,7 @@
 
 - name: what a request says of its token counts where the API server checks it
   attacks: [4]
-  file: pkg/controllers/clusterregistration/origin.go
+  file: pkg/controllers/clusterregistration/pin.go
   find: 'case in.provenance.Enforced():'
   replace: 'case true:'
 
@@ -45,7 +45,7 @@
 
 - name: requests of one token that lead to nothing are bounded
   attacks: [2]
-  file: pkg/controllers/clusterregistration/crowd.go
+  file: pkg/controllers/clusterregistration/limits.go
   find: ' || in.ungranted < maxUngranted(in.config) {'
   replace: ' || in.ungranted >= 0 {'
 
@@ -111,7 +111,7 @@
 
 - name: a token grants as often as it may
   attacks: [12]
-  file: pkg/controllers/clusterregistration/uses.go
+  file: pkg/controllers/clusterregistration/limits.go
   find: 'return registration.IsUsedUp(token, c) && !registration.IsUsedBy(token, r)'
   replace: 'return false && registration.IsUsedUp(token, c) && !registration.IsUsedBy(token, r)'
 
@@ -147,13 +147,13 @@
 
 - name: an agent sets the labels that its token allows
   attacks: [7]
-  file: pkg/controllers/clusterregistration/desired.go
+  file: pkg/controllers/clusterregistration/cluster.go
   find: 'return slices.Contains(*in.token.Spec.AllowedLabels, key)'
   replace: 'return true || slices.Contains(*in.token.Spec.AllowedLabels, key)'
 
 - name: a strict hub takes no label that no token lists
   attacks: [7]
-  file: pkg/controllers/clusterregistration/desired.go
+  file: pkg/controllers/clusterregistration/cluster.go
   find: 'return !in.config.Registration.StrictLabels'
   replace: 'return true'
 
@@ -261,7 +261,7 @@
 
 - name: a deleted namespace of a cluster is one that was marked as its own
   attacks: [20]
-  file: pkg/controllers/cluster/farewell.go
+  file: pkg/controllers/cluster/delete.go
   find: 'ns.DeletionTimestamp == nil && marked(ns, in.cluster)'
   replace: 'ns.DeletionTimestamp == nil'
 
@@ -279,7 +279,7 @@
 
 - name: an account that a finalizer holds is let go
   attacks: [10]
-  file: pkg/controllers/clusterregistration/takeback.go
+  file: pkg/controllers/clusterregistration/revoke.go
   find: 'if len(live.Finalizers) > 0 {'
   replace: 'if false {'
 
@@ -351,7 +351,7 @@
 
 - name: an agent's bundle is put back whole
   attacks: [19]
-  file: pkg/controllers/manageagent/putback.go
+  file: pkg/controllers/manageagent/bundle.go
   find: 'bundle.Spec = *want.Spec.DeepCopy()'
   replace: 'bundle.Spec.Resources = want.DeepCopy().Spec.Resources'
 
@@ -432,7 +432,7 @@
 
 - name: an agent that says for ever that it removes bundles keeps its access no longer than that is waited for
   attacks: [10]
-  file: pkg/controllers/cluster/removal.go
+  file: pkg/controllers/cluster/delete.go
   find: 'case begun && !in.now.Before(ends):'
   replace: 'case false:'
 
@@ -444,19 +444,19 @@
 
 - name: the access of a leaving cluster ends before anything else is tried
   attacks: [10]
-  file: pkg/controllers/cluster/leave.go
+  file: pkg/controllers/cluster/delete.go
   find: '!apierrors.IsInvalid(err) {'
   replace: 'true {'
 
 - name: nothing is removed from the clusters of a kind that is deleted
   attacks: [20]
-  file: pkg/controllers/cluster/remove.go
+  file: pkg/controllers/cluster/delete.go
   find: 'if definition == nil || definition.DeletionTimestamp != nil {'
   replace: 'if definition == nil {'
 
 - name: what is removed from a cluster is asked for live
   attacks: [20]
-  file: pkg/controllers/cluster/remove.go
+  file: pkg/controllers/cluster/delete.go
   find: 'err != nil || !still {'
   replace: 'err != nil || (false && !still) {'
 

@@ -90,7 +90,10 @@ func (h *handler) onChange(key string, cluster *fleet.Cluster) (*fleet.Cluster, 
 		return nil, nil
 	}
 	if cluster.DeletionTimestamp != nil {
-		return h.leave(cluster)
+		if err := h.finalize(cluster); err != nil {
+			return cluster, fmt.Errorf("deleting cluster %s: %w", key, err)
+		}
+		return cluster, nil
 	}
 	if registration.IsManagedElsewhere(cluster) {
 		return cluster, nil
@@ -112,13 +115,13 @@ func (h *handler) observe(cluster *fleet.Cluster) (input, error) {
 	if in.name, in.namespace, err = findPlace(cluster, h.Namespaces.Cache().Get); err != nil {
 		return in, err
 	}
-	if in.lease, err = found(h.Leases.Cache().Get(in.name, names.HeartbeatLease)); err != nil {
+	if in.lease, err = kube.Optional(h.Leases.Cache().Get(in.name, names.HeartbeatLease)); err != nil {
 		return in, fmt.Errorf("reading Lease %s/%s: %w", in.name, names.HeartbeatLease, err)
 	}
 	if in.left, err = h.observeLeft(cluster); err != nil {
 		return in, err
 	}
-	if in.former, err = h.formerPlaces(cluster); err != nil {
+	if in.former, err = h.formerNamespaces(cluster); err != nil {
 		return in, err
 	}
 	if in.shared, err = h.observeShared(cluster); err != nil {
@@ -133,7 +136,7 @@ func (h *handler) observe(cluster *fleet.Cluster) (input, error) {
 // findPlace finds the cluster's namespace, nil where it does not exist.
 func findPlace(cluster *fleet.Cluster, get func(string) (*corev1.Namespace, error)) (string, *corev1.Namespace, error) {
 	read := func(name string) (*corev1.Namespace, error) {
-		ns, err := found(get(name))
+		ns, err := kube.Optional(get(name))
 		if err != nil {
 			return nil, fmt.Errorf("reading namespace %s: %w", name, err)
 		}
@@ -152,14 +155,6 @@ func findPlace(cluster *fleet.Cluster, get func(string) (*corev1.Namespace, erro
 	}
 	ns, err := read(name)
 	return name, ns, err
-}
-
-// found turns "not found" into nil.
-func found[T any](obj *T, err error) (*T, error) {
-	if apierrors.IsNotFound(err) {
-		return nil, nil
-	}
-	return obj, err
 }
 
 func (h *handler) apply(cluster *fleet.Cluster, d decision) (*fleet.Cluster, error) {
@@ -181,12 +176,12 @@ func (h *handler) apply(cluster *fleet.Cluster, d decision) (*fleet.Cluster, err
 		}
 	}
 	if d.left.any() {
-		h.Clusters.EnqueueAfter(cluster.Namespace, cluster.Name, lookAgain)
+		h.Clusters.EnqueueAfter(cluster.Namespace, cluster.Name, recheckInterval)
 	}
 	if err := h.report(cluster, d); err != nil {
 		return cluster, err
 	}
-	return cluster, h.dropPlaces(d.former)
+	return cluster, h.deleteNamespaces(d.former)
 }
 
 // ensureNamespace creates the namespace, and says whether it is the Cluster's. One that is there although the cache does not
@@ -204,7 +199,7 @@ func (h *handler) ensureNamespace(cluster *fleet.Cluster, want *corev1.Namespace
 		return false, fmt.Errorf("reading namespace %s: %w", want.Name, err)
 	}
 	if !registration.IsPlaceOf(live, cluster) {
-		h.Clusters.EnqueueAfter(cluster.Namespace, cluster.Name, lookAgain) // by then the cache shows whose it is
+		h.Clusters.EnqueueAfter(cluster.Namespace, cluster.Name, recheckInterval) // by then the cache shows whose it is
 		return false, nil
 	}
 	return true, nil

@@ -46,8 +46,8 @@ func TestAClusterIsGivenItsFinalizerAndAClientIDWhereTheHubImportsIt(t *testing.
 
 func TestTheNamespaceIsMadeOrTakenOnlyWhereItIsThisClusters(t *testing.T) {
 	lease := &coordinationv1.Lease{}
-	leaving := namespace(ownedBy(edgeUID))
-	leaving.DeletionTimestamp = &metav1.Time{Time: now}
+	deletion := namespace(ownedBy(edgeUID))
+	deletion.DeletionTimestamp = &metav1.Time{Time: now}
 	marks := func(workspace, name string) map[string]string {
 		return map[string]string{names.ClusterNamespaceAnnotation: workspace, names.ClusterAnnotation: name}
 	}
@@ -68,7 +68,7 @@ func TestTheNamespaceIsMadeOrTakenOnlyWhereItIsThisClusters(t *testing.T) {
 		"of an earlier Cluster":       {namespace(ownedBy("uid-of-an-earlier-edge")), true, false, another},
 		"of a Cluster elsewhere":      {namespace(marks("other", edge)), true, false, another},
 		"of another Cluster":          {namespace(marks(workspace, "other")), true, false, another},
-		"being deleted (R12)":         {leaving, true, false, "still being deleted"},
+		"being deleted (R12)":         {deletion, true, false, "still being deleted"},
 		"a mark that cannot be read":  {namespace(map[string]string{names.OwnerAnnotation: "nonsense"}), true, false, ""},
 		"half of the two annotations": {namespace(map[string]string{names.ClusterAnnotation: edge}), true, false, another},
 	}

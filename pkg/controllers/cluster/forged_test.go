@@ -76,7 +76,7 @@ func TestALeavingClusterLooksAgain(t *testing.T) {
 
 	after, ordered := h.clusters.After(workspace, edge)
 	require.True(t, ordered)
-	assert.Equal(t, lookAgain, after)
+	assert.Equal(t, recheckInterval, after)
 }
 
 func TestAClusterOfAnotherManagerIsLeftAlone(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/names"
 )
 
@@ -53,7 +54,7 @@ func (h *handler) observeLeft(cluster *fleet.Cluster) (left, error) {
 			continue // it never had an account
 		}
 		name := names.Account(r.Name, string(r.UID))
-		live, err := found(h.Accounts.Get(h.Names.Agents, name, metav1.GetOptions{}))
+		live, err := kube.Optional(h.Accounts.Get(h.Names.Agents, name, metav1.GetOptions{}))
 		if err != nil {
 			return l, fmt.Errorf("reading account %s: %w", name, err)
 		}

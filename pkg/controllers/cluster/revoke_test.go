@@ -41,8 +41,8 @@ func (h *hub) looks(t *testing.T, times int) {
 	}
 }
 
-// given is a request that was granted, with its account.
-func (h *hub) given(name string) *fleet.ClusterRegistration {
+// giveUp is a request that was granted, with its account.
+func (h *hub) giveUp(name string) *fleet.ClusterRegistration {
 	r := request(name, func(r *fleet.ClusterRegistration) {
 		r.Status.Granted = true
 		r.Status.Credentials = []fleet.CredentialRecord{{Digest: "0123456789abcdef"}}
@@ -56,7 +56,7 @@ func TestARevokedClusterSaysWhatIsLeftUntilNothingIs(t *testing.T) {
 	h := newHub(t)
 	h.clusters.Add(newCluster(prepare))
 	h.looks(t, 2)
-	r := h.given("request-1")
+	r := h.giveUp("request-1")
 	h.change(t, func(c *fleet.Cluster) { c.Spec.Revoked = true })
 
 	h.looks(t, 1)
@@ -68,7 +68,7 @@ func TestARevokedClusterSaysWhatIsLeftUntilNothingIs(t *testing.T) {
 	assert.Contains(t, c.Message, "1 registration requests, 1 accounts")
 	after, ordered := h.clusters.After(workspace, edge)
 	require.True(t, ordered, "a deletion that a broken watch missed names nobody")
-	assert.Equal(t, lookAgain, after)
+	assert.Equal(t, recheckInterval, after)
 
 	r.Status.Granted = false
 	h.registrations.Add(r)

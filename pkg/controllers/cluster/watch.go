@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/names"
 )
 
@@ -54,7 +55,7 @@ func (h *handler) clusterOfLease(namespace, name string, obj runtime.Object) ([]
 		}
 		return clusterIn(lease.Annotations), nil
 	}
-	ns, err := found(h.Namespaces.Cache().Get(namespace))
+	ns, err := kube.Optional(h.Namespaces.Cache().Get(namespace))
 	if err != nil || ns == nil {
 		return nil, err
 	}
@@ -68,4 +69,38 @@ func requestOf(namespace, _ string, obj runtime.Object) ([]relatedresource.Key, 
 		return nil, nil
 	}
 	return []relatedresource.Key{{Namespace: namespace, Name: request.Status.ClusterName}}, nil
+}
+
+// requestKey is the Cluster that a registration request is for, and clusterKeys are the requests of a Cluster, both as
+// values of one index. A request that was never matched to a Cluster is told by its client ID, which is unique in a
+// workspace.
+func requestKey(r *fleet.ClusterRegistration) string {
+	if r.Status.ClusterName != "" {
+		return r.Namespace + "/name/" + r.Status.ClusterName
+	}
+	return r.Namespace + "/client/" + r.Spec.ClientID
+}
+
+func clusterKeys(c *fleet.Cluster) []string {
+	keys := []string{c.Namespace + "/name/" + c.Name}
+	if c.Spec.ClientID != "" {
+		keys = append(keys, c.Namespace+"/client/"+c.Spec.ClientID)
+	}
+	return keys
+}
+
+// onDeployment looks at a leaving Cluster when one of its deployments is gone.
+func (h *handler) onDeployment(before, now *fleet.BundleDeployment) {
+	if now != nil {
+		return
+	}
+	ns, err := h.Namespaces.Cache().Get(before.Namespace)
+	if err != nil {
+		return
+	}
+	for _, key := range clusterIn(ns.Annotations) {
+		if c, err := h.Clusters.Cache().Get(key.Namespace, key.Name); err == nil && c.DeletionTimestamp != nil {
+			h.Clusters.EnqueueAfter(key.Namespace, key.Name, debounceInterval)
+		}
+	}
 }

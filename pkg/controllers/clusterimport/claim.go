@@ -5,17 +5,132 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"time"
 
+	"github.com/rancher/wrangler/v3/pkg/relatedresource"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientfactory"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
+
+// claim says whether the hub may put its agent into a namespace of a downstream cluster.
+type claim int
+
+const (
+	// take: nobody has it, or who had it has lost it or gives it up; the namespace is to be marked.
+	take claim = iota
+	// mine: this Cluster's mark is on it.
+	mine
+	// refuse: it is another's.
+	refuse
+)
+
+// place is an agent's namespace on a downstream cluster.
+type place struct{ clusterUID, namespace string }
+
+// mark is what stands on a namespace about whose agent it holds.
+type mark struct {
+	owner registration.AgentOwner
+	// found says that there is one, readable that owner is what it says.
+	found, readable bool
+	// digest tells marks apart, empty where there is none.
+	digest string
+}
+
+func markOf(annotations map[string]string) mark {
+	m := mark{}
+	m.owner, m.found, m.readable = registration.AgentOwnerOf(annotations)
+	if m.found {
+		m.digest = digest([]byte(annotations[names.AgentOwnerAnnotation]))
+	}
+	return m
+}
+
+// of says that a mark is that of an owner.
+func (m mark) of(owner registration.AgentOwner) bool { return m.readable && m.owner.Same(owner) }
+
+// decideClaim says whether an import may go on. holder is the Cluster of this hub that the mark names, read live, nil
+// where there is no such one any more.
+func decideClaim(f facts, me registration.AgentOwner, p place, m mark, holder *fleet.Cluster) (claim, error) {
+	switch {
+	case !m.found:
+		return take, nil
+	case m.of(me) && m.owner.Leaving:
+		return take, nil // a removal of ours has to see that it is over
+	case m.of(me):
+		return mine, nil
+	case m.readable && m.owner.Hub == me.Hub:
+		if holds(holder, m.owner, p) {
+			return refuse, takenBy(holder, p)
+		}
+		return take, nil
+	case m.readable && m.owner.Leaving, !beenThere(f, p), ordered(f), f.record.Replaces == m.digest && !f.imported:
+		return take, nil
+	}
+	return refuse, takenElsewhere(m, p)
+}
+
+// holds says whether a Cluster of this hub has its agent in a place. One that is leaving or revoked has given it up.
+func holds(c *fleet.Cluster, owner registration.AgentOwner, p place) bool {
+	if c == nil || string(c.UID) != owner.Cluster || c.DeletionTimestamp != nil || c.Spec.Revoked {
+		return false
+	}
+	record, _ := registration.ImportOf(c.Annotations)
+	return record.Holds(p.clusterUID, p.namespace)
+}
+
+// beenThere says that this is no first import: the agent was there already, and somebody has taken its place since.
+func beenThere(f facts, p place) bool {
+	if f.record.Time.IsZero() {
+		return f.imported // by an earlier version, which did not note where
+	}
+	return f.record.Holds(p.clusterUID, p.namespace)
+}
+
+// ordered says that a person wants the agent put there whatever is there.
+func ordered(f facts) bool {
+	last := f.record.Redeploy
+	if deployed := f.cluster.Status.AgentDeployedGeneration; deployed != nil {
+		last = *deployed
+	}
+	return last != f.cluster.Spec.RedeployAgentGeneration
+}
+
+// takenError is a refusal: trying again is of no use before something changes.
+type takenError struct {
+	importError
+	place place
+	// holder is the Cluster of this hub that has the namespace, zero where another hub has it.
+	holder registration.AgentOwner
+}
+
+func (e *takenError) Unwrap() error { return &e.importError }
+
+func takenBy(holder *fleet.Cluster, p place) *takenError {
+	owner := registration.AgentOwner{Cluster: string(holder.UID), Namespace: holder.Namespace, Name: holder.Name}
+	return &takenError{place: p, holder: owner, importError: importError{reason: reasonTaken, final: true, err: fmt.Errorf(
+		"namespace %s of the cluster holds the agent of Cluster %s/%s, whose kubeconfig leads to the same cluster: "+
+			"delete one of the two, or give one another spec.agentNamespace. The hub goes on when that Cluster has left it",
+		p.namespace, holder.Namespace, holder.Name)}}
+}
+
+func takenElsewhere(m mark, p place) *takenError {
+	who := "somebody whose mark this hub cannot read"
+	if m.readable {
+		who = fmt.Sprintf("another hub (UID of its kube-system %s, Cluster %s/%s)", m.owner.Hub, m.owner.Namespace, m.owner.Name)
+	}
+	return &takenError{place: p, importError: importError{reason: reasonTaken, final: true, err: errors.New(
+		"namespace " + p.namespace + " of the cluster was taken over by " + who + "; this hub leaves its agent alone. Delete this Cluster, " +
+			"or take the agent back: raise spec.redeployAgentGeneration, or remove annotation " + names.AgentOwnerAnnotation +
+			" from that namespace")}}
+}
 
 // claimTries bounds how often a namespace that others write to is looked at again before it is marked.
 const claimTries = 3
@@ -38,7 +153,7 @@ func (h *handler) me(c *fleet.Cluster) registration.AgentOwner {
 
 // visit finds out which cluster the kubeconfig leads to, and whether the agent may be put there. An error is a refusal,
 // or a call that failed.
-func (h *handler) visit(ctx context.Context, d *kube.Downstream, f facts) (site, error) {
+func (h *handler) visit(ctx context.Context, d *clientfactory.Downstream, f facts) (site, error) {
 	uid, err := clusterUID(ctx, d)
 	if err != nil {
 		return site{}, err
@@ -51,7 +166,7 @@ func (h *handler) visit(ctx context.Context, d *kube.Downstream, f facts) (site,
 }
 
 // hasOlderAgent says whether an agent runs as a StatefulSet. A kubeconfig that may not look has no rights to remove it either.
-func hasOlderAgent(ctx context.Context, d *kube.Downstream, namespace string) (bool, error) {
+func hasOlderAgent(ctx context.Context, d *clientfactory.Downstream, namespace string) (bool, error) {
 	_, err := d.Clients.AppsV1().StatefulSets(namespace).Get(ctx, names.AgentDeployment, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
 		return false, nil
@@ -62,7 +177,7 @@ func hasOlderAgent(ctx context.Context, d *kube.Downstream, namespace string) (b
 	return true, nil
 }
 
-func (h *handler) look(ctx context.Context, d *kube.Downstream, f facts, p place) (site, error) {
+func (h *handler) look(ctx context.Context, d *clientfactory.Downstream, f facts, p place) (site, error) {
 	s := site{place: p}
 	ns, err := readNamespace(ctx, d, p.namespace)
 	if err != nil {
@@ -87,7 +202,7 @@ func (h *handler) look(ctx context.Context, d *kube.Downstream, f facts, p place
 	return s, err
 }
 
-func readNamespace(ctx context.Context, d *kube.Downstream, name string) (*corev1.Namespace, error) {
+func readNamespace(ctx context.Context, d *clientfactory.Downstream, name string) (*corev1.Namespace, error) {
 	ns, err := d.Clients.CoreV1().Namespaces().Get(ctx, name, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
 		return nil, nil
@@ -101,7 +216,7 @@ func readNamespace(ctx context.Context, d *kube.Downstream, name string) (*corev
 // occupy marks the agent's namespace, which it makes if need be, as this Cluster's. It is written for the version that
 // was looked at, so that of two who want it one gets it. f is what the import has recorded: what was put there by somebody
 // else since is not taken.
-func (h *handler) occupy(ctx context.Context, d *kube.Downstream, f facts, s site) error {
+func (h *handler) occupy(ctx context.Context, d *clientfactory.Downstream, f facts, s site) error {
 	value := h.me(f.cluster).Annotation()
 	for try := 1; s.claim != mine; try++ {
 		err := setMark(ctx, d, s, &value)
@@ -120,7 +235,7 @@ func (h *handler) occupy(ctx context.Context, d *kube.Downstream, f facts, s sit
 }
 
 // setMark writes the mark, or with nil takes it off.
-func setMark(ctx context.Context, d *kube.Downstream, s site, value *string) error {
+func setMark(ctx context.Context, d *clientfactory.Downstream, s site, value *string) error {
 	namespaces := d.Clients.CoreV1().Namespaces()
 	if s.namespace == nil {
 		_, err := namespaces.Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{
@@ -144,10 +259,67 @@ func setMark(ctx context.Context, d *kube.Downstream, s site, value *string) err
 }
 
 // stillMine is asked before the agent is set going: while its objects were applied, this Cluster may have lost the place.
-func (h *handler) stillMine(ctx context.Context, d *kube.Downstream, f facts, p place) error {
+func (h *handler) stillMine(ctx context.Context, d *clientfactory.Downstream, f facts, p place) error {
 	s, err := h.look(ctx, d, f, p)
 	if err == nil && s.claim != mine {
 		err = fmt.Errorf("the mark of namespace %s was taken off, or given up, while the agent was put there", p.namespace)
 	}
 	return err
+}
+
+// takenSweep is how often a place that is another's is looked at although nothing of it changed on this hub.
+const takenSweep = 10 * time.Minute
+
+// wait is whom a refused Cluster waits for.
+type wait struct {
+	place  place
+	holder registration.AgentOwner
+}
+
+// awaitPlace has a refused Cluster looked at again when the one that has its place loses it, and now and then.
+func (h *handler) awaitPlace(c *fleet.Cluster, refusal *takenError) {
+	key := c.Namespace + "/" + c.Name
+	h.mu.Lock()
+	delete(h.waiting, key)
+	if refusal.holder.Name != "" {
+		h.waiting[key] = wait{refusal.place, refusal.holder}
+	}
+	h.mu.Unlock()
+	h.queue.AddAfter(key, takenSweep)
+	// The holder may have lost it before this was noted.
+	h.Clusters.EnqueueAfter(c.Namespace, c.Name, 0)
+}
+
+// stopWaiting is for a Cluster that has its place.
+func (h *handler) stopWaiting(c *fleet.Cluster) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.waiting, c.Namespace+"/"+c.Name)
+}
+
+// awaited is whether the place that a Cluster waits for is still another's, as a part of what a decision rests on.
+func (h *handler) awaited(key string) string {
+	h.mu.Lock()
+	w, ok := h.waiting[key]
+	h.mu.Unlock()
+	if !ok {
+		return ""
+	}
+	holder, err := h.Clusters.Cache().Get(w.holder.Namespace, w.holder.Name)
+	if err != nil || !holds(holder, w.holder, w.place) {
+		return "free of " + w.holder.Cluster
+	}
+	return "held by " + w.holder.Cluster
+}
+
+// clustersWaitingFor finds the Clusters that wait for what another one has.
+func (h *handler) clustersWaitingFor(namespace, name string, _ runtime.Object) (keys []relatedresource.Key, err error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for key, w := range h.waiting {
+		if w.holder.Namespace == namespace && w.holder.Name == name {
+			keys = append(keys, relatedresource.FromString(key))
+		}
+	}
+	return keys, nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/rancher/fleet/pkg/config"
 	fleetv1 "github.com/rancher/fleet/pkg/generated/controllers/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/process"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -28,11 +29,11 @@ const (
 	workers = 50
 	// callTimeout bounds each call to a foreign cluster.
 	callTimeout = 15 * time.Second
-	// importPatience bounds all that is done about one cluster at one time. An import makes dozens of calls: with their own
+	// importTimeout bounds all that is done about one cluster at one time. An import makes dozens of calls: with their own
 	// bounds alone, a cluster that answers each of them in the last second would hold a worker for many minutes.
-	importPatience = 2 * time.Minute
-	retryFirst     = 2 * time.Second
-	retryLast      = 10 * time.Minute
+	importTimeout = 2 * time.Minute
+	retryFirst    = 2 * time.Second
+	retryLast     = 10 * time.Minute
 	// importTokenTTL is how long an agent may take to use what it was given.
 	importTokenTTL = 12 * time.Hour
 )
@@ -51,7 +52,7 @@ type Deps struct {
 	Names    names.Namespaces
 	Clock    clock.PassiveClock
 	// Presence is the hub's own touch with its API server; nil never ends.
-	Presence *kube.Presence
+	Presence *process.APIMonitor
 	// HubUID is the UID of the hub's kube-system namespace.
 	HubUID string
 	// UserAgent names the hub to the clusters that it calls.
@@ -73,15 +74,15 @@ type handler struct {
 
 	// recent are the Clusters as this controller wrote them last. A decision on an older one would import a second time.
 	recent *kube.Recent[*fleet.Cluster]
-	// patience is importPatience unless a test says otherwise.
-	patience time.Duration
+	// timeout is importTimeout unless a test says otherwise.
+	timeout time.Duration
 }
 
 // Register starts the controller with the factories behind deps. The returned function works on foreign clusters until
 // its context ends.
 func Register(ctx context.Context, deps Deps) func(context.Context) {
 	h := newHandler(deps)
-	h.queue = kube.NewQueue(handlerName, workers, retryFirst, retryLast, h.work)
+	h.queue = kube.NewQueue(handlerName, workers, retryFirst, retryLast, h.reconcile)
 	addIndexers(deps)
 	deps.Clusters.OnChange(ctx, handlerName, h.onChange)
 	now := kube.Debounced(deps.Clusters, 0)
@@ -96,7 +97,7 @@ func Register(ctx context.Context, deps Deps) func(context.Context) {
 func newHandler(deps Deps) *handler {
 	return &handler{
 		Deps: deps, seen: map[string]string{}, waiting: map[string]wait{}, recent: kube.NewRecent[*fleet.Cluster](),
-		patience: importPatience,
+		timeout: importTimeout,
 	}
 }
 

@@ -112,7 +112,7 @@ func TestAnOrderThatCameBeforeWhatTheCacheDoesNotShowYetIsNotLost(t *testing.T) 
 	h.clusters.Add(h.cluster())
 	h.recent.Wrote(h.cluster())
 
-	require.NoError(t, h.work(t.Context(), key))
+	require.NoError(t, h.reconcile(t.Context(), key))
 	saysImported := func() bool {
 		return conditions.GetCondition(h.cluster().Status.Conditions, fleet.ClusterConditionImported) != nil
 	}
@@ -120,7 +120,7 @@ func TestAnOrderThatCameBeforeWhatTheCacheDoesNotShowYetIsNotLost(t *testing.T) 
 	h.clusters.Sync()
 	h.event(t)
 	require.Eventually(t, func() bool { return len(queued()) > 0 }, 20*time.Second, 10*time.Millisecond)
-	require.NoError(t, h.work(t.Context(), key))
+	require.NoError(t, h.reconcile(t.Context(), key))
 	assert.True(t, saysImported(), "that there is no kubeconfig")
 }
 

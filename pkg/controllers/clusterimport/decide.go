@@ -10,7 +10,8 @@ import (
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/config"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/expiry"
+	"github.com/rancher/fleet/pkg/kube/process"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -79,9 +80,9 @@ type facts struct {
 	namespaces   names.Namespaces
 	now          time.Time
 	// touch is the hub's own: what an agent tried while it was lost, the hub could not answer.
-	touch kube.Touch
-	// lives is what ends some day, nil where that cannot be told.
-	lives *registration.Lives
+	touch process.Connectivity
+	// lifetimes is what ends some day, nil where that cannot be told.
+	lifetimes *expiry.ClusterLifetimes
 }
 
 // plan is the outcome.

@@ -130,12 +130,12 @@ func TestTheIntervalOfGarbageCollectionIsComparedByItsMeaning(t *testing.T) {
 
 // Once a trouble is over, nobody is to read of it any more.
 func TestATroubleThatIsOverIsTakenBack(t *testing.T) {
-	trouble := is(fleet.ClusterConditionImported, metav1.ConditionFalse, "NoServerURL", now)
-	assert.Equal(t, confirm, decide(factsOf(cluster(imported, trouble))).action)
+	importError := is(fleet.ClusterConditionImported, metav1.ConditionFalse, "NoServerURL", now)
+	assert.Equal(t, confirm, decide(factsOf(cluster(imported, importError))).action)
 
 	silent := is(fleet.ClusterConditionAgentConnected, metav1.ConditionFalse, "Silent", now.Add(-2*time.Hour))
 	justNow := recorded(lastImport(cluster(), func(r *registration.Import) { r.Time = now.Add(-time.Second) }))
-	p := decide(factsOf(cluster(imported, trouble, silent, justNow)))
+	p := decide(factsOf(cluster(imported, importError, silent, justNow)))
 	assert.Equal(t, nothing, p.action, "it is not over while the next import is due")
 	assert.Positive(t, p.again)
 }

@@ -17,8 +17,9 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
-	"github.com/rancher/fleet/pkg/agentmanifest"
 	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
+	"github.com/rancher/fleet/pkg/kube/clientfactory"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -38,17 +39,17 @@ var agentKinds = []schema.GroupVersionKind{
 const kubeSystem = "kube-system"
 
 // connect makes a client from the kubeconfig, which is untrusted.
-func (h *handler) connect(f facts) (*kube.Downstream, error) {
-	cfg, err := kube.DownstreamConfig(f.secret.Data[keyKubeconfig], f.config.AgentTLSMode, callTimeout)
+func (h *handler) connect(f facts) (*clientfactory.Downstream, error) {
+	cfg, err := clientconfig.ForDownstream(f.secret.Data[keyKubeconfig], f.config.AgentTLSMode, callTimeout)
 	if err != nil {
-		return nil, &trouble{reason: reasonBadKubeconfig, final: true, err: fmt.Errorf("secret %s/%s, key %q: %w", f.secretNamespace, f.secret.Name, keyKubeconfig, err)}
+		return nil, &importError{reason: reasonBadKubeconfig, final: true, err: fmt.Errorf("secret %s/%s, key %q: %w", f.secretNamespace, f.secret.Name, keyKubeconfig, err)}
 	}
 	cfg.UserAgent = h.UserAgent // its audit log tells who came
-	return kube.NewDownstream(cfg)
+	return clientfactory.NewDownstream(cfg)
 }
 
 // clusterUID is what tells one cluster from another.
-func clusterUID(ctx context.Context, d *kube.Downstream) (string, error) {
+func clusterUID(ctx context.Context, d *clientfactory.Downstream) (string, error) {
 	ns, err := d.Clients.CoreV1().Namespaces().Get(ctx, kubeSystem, metav1.GetOptions{})
 	if err != nil {
 		return "", fmt.Errorf("reading namespace %s: %w", kubeSystem, err)
@@ -61,11 +62,7 @@ func clusterUID(ctx context.Context, d *kube.Downstream) (string, error) {
 
 // deploy applies the agent over what is there and removes nothing: an old agent runs until the new one has reported. The
 // stored credential is left in place; the agent replaces it once it has tested the new one.
-func (h *handler) deploy(ctx context.Context, d *kube.Downstream, f facts, s site, bootstrap registration.Bootstrap) error {
-	objects, err := agentObjects(f)
-	if err != nil {
-		return &trouble{reason: reasonBadOptions, final: true, err: err}
-	}
+func (h *handler) deploy(ctx context.Context, d *clientfactory.Downstream, f facts, s site, objects []runtime.Object, bootstrap registration.Bootstrap) error {
 	if err := h.occupy(ctx, d, f, s); err != nil {
 		return err
 	}
@@ -88,29 +85,8 @@ func (h *handler) deploy(ctx context.Context, d *kube.Downstream, f facts, s sit
 	})
 }
 
-func agentObjects(f facts) ([]runtime.Object, error) {
-	scheduling, err := agentmanifest.Scheduling(f.options)
-	if err != nil {
-		return nil, err
-	}
-	cm, err := agentmanifest.ConfigMap(f.options.Namespace, agentmanifest.AgentConfig{
-		Labels:                    f.cluster.Labels,
-		ClientID:                  f.cluster.Spec.ClientID,
-		AgentTLSMode:              f.config.AgentTLSMode,
-		GarbageCollectionInterval: f.config.GarbageCollectionInterval.Duration,
-	})
-	if err != nil {
-		return nil, err
-	}
-	objects, err := agentmanifest.Objects(f.options)
-	if err != nil {
-		return nil, err
-	}
-	return append(append(scheduling, cm), objects...), nil
-}
-
 // writeSecret creates or updates a secret directly: the apply engine would repeat its first bytes in an annotation.
-func writeSecret(ctx context.Context, d *kube.Downstream, want *corev1.Secret) error {
+func writeSecret(ctx context.Context, d *clientfactory.Downstream, want *corev1.Secret) error {
 	secrets := d.Clients.CoreV1().Secrets(want.Namespace)
 	have, err := secrets.Get(ctx, want.Name, metav1.GetOptions{})
 	switch {
@@ -128,4 +104,37 @@ func writeSecret(ctx context.Context, d *kube.Downstream, want *corev1.Secret) e
 		return fmt.Errorf("secret %s/%s: %w", want.Namespace, want.Name, err)
 	}
 	return nil
+}
+
+// renewClass takes the agent's PriorityClass away where it is to be another: an API server changes none. It is made again
+// right after; pods keep what they were given by it.
+func renewClass(ctx context.Context, d *clientfactory.Downstream, objects []runtime.Object) error {
+	for _, obj := range objects {
+		want, ok := obj.(*schedulingv1.PriorityClass)
+		if !ok {
+			continue
+		}
+		classes := d.Clients.SchedulingV1().PriorityClasses()
+		have, err := classes.Get(ctx, want.Name, metav1.GetOptions{})
+		switch {
+		case apierrors.IsNotFound(err):
+			continue
+		case err != nil:
+			return fmt.Errorf("reading PriorityClass %s: %w", want.Name, err)
+		case have.Value == want.Value && policyOf(have) == policyOf(want):
+			continue
+		}
+		if err := kube.Deleted(classes.Delete(ctx, want.Name, *kube.ByUID(have.UID))); err != nil {
+			return fmt.Errorf("removing PriorityClass %s to make it again: %w", want.Name, err)
+		}
+	}
+	return nil
+}
+
+// policyOf is what an API server puts in where nothing is said.
+func policyOf(c *schedulingv1.PriorityClass) corev1.PreemptionPolicy {
+	if c.PreemptionPolicy == nil {
+		return corev1.PreemptLowerPriority
+	}
+	return *c.PreemptionPolicy
 }

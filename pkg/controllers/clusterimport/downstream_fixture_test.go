@@ -22,7 +22,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/kube/kubetest"
 )
 
@@ -50,7 +50,7 @@ func newDownstream(t *testing.T) *downstream {
 	d.uid = string(system.GetUID())
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: tls.Certificate().Raw})
 	var err error
-	d.kubeconfig, err = kube.BuildKubeconfig(tls.URL, ca, "a-token", "default")
+	d.kubeconfig, err = clientconfig.BuildKubeconfig(tls.URL, ca, "a-token", "default")
 	require.NoError(t, err)
 	d.Reset()
 	return d
@@ -114,9 +114,9 @@ func importing(t *testing.T) (*hub, *downstream) {
 func joined(t *testing.T) (*hub, *downstream) {
 	t.Helper()
 	h, d := importing(t)
-	require.NoError(t, h.work(t.Context(), key))
+	require.NoError(t, h.reconcile(t.Context(), key))
 	h.answerToken(t)
-	require.NoError(t, h.work(t.Context(), key))
+	require.NoError(t, h.reconcile(t.Context(), key))
 	h.change(t, connectedNow(h))
 	h.writes()
 	d.Reset()

@@ -29,7 +29,7 @@ func TestTheEndOfEachAttemptIsToldOnce(t *testing.T) {
 	h.answerToken(t)
 	d.refuse("/deployments", http.StatusForbidden, metav1.StatusReasonForbidden, "no")
 	for range 2 {
-		require.Error(t, h.work(t.Context(), key))
+		require.Error(t, h.reconcile(t.Context(), key))
 	}
 	assert.Equal(t, []string{"Forbidden", "Forbidden"}, *told, "each attempt counts, also for the same reason")
 	d.Intercept(nil)
@@ -61,19 +61,19 @@ func TestWhatIsNoEndOfAnAttemptIsNotTold(t *testing.T) {
 		d.Hang(r)
 		return true
 	})
-	require.Error(t, h.work(ctx, key))
+	require.Error(t, h.reconcile(ctx, key))
 	assert.Empty(t, *told, "this hub stops")
 
 	d.Intercept(nil)
 	h.fails[noteStatus] = errors.New("no")
-	require.Error(t, h.work(t.Context(), key))
+	require.Error(t, h.reconcile(t.Context(), key))
 	assert.NotContains(t, *told, "", "what cannot be noted is done again")
 	delete(h.fails, noteStatus)
 	h.work1(t)
 	assert.Equal(t, "", (*told)[len(*told)-1])
 
 	*told = nil
-	require.NoError(t, h.outcome(t.Context(), factsOf(h.cluster()), install, fmt.Errorf("noting it: %w", errGone)))
+	require.NoError(t, h.reportFailure(t.Context(), factsOf(h.cluster()), install, fmt.Errorf("noting it: %w", errGone)))
 	assert.Empty(t, *told, "its Cluster went")
 
 	r := record(t, h)
@@ -82,6 +82,6 @@ func TestWhatIsNoEndOfAnAttemptIsNotTold(t *testing.T) {
 	h.change(t, connectedNow(h))
 	d.put(everything("old")...)
 	d.refuse("/old/", http.StatusForbidden, metav1.StatusReasonForbidden, "no")
-	require.Error(t, h.work(t.Context(), key))
+	require.Error(t, h.reconcile(t.Context(), key))
 	assert.Empty(t, *told, "a removal is no import")
 }

@@ -103,14 +103,14 @@ func TestEachBadAnswerAtEachCallIsSurvived(t *testing.T) {
 
 	for name, bad := range badAnswers {
 		t.Run(name, func(t *testing.T) {
-			step, patience := 1, importPatience
+			step, timeout := 1, importTimeout
 			if name == "hangs" {
-				step, patience = 3, 300*time.Millisecond // each of them takes that long
+				step, timeout = 3, 300*time.Millisecond // each of them takes that long
 			}
 			for n := 1; n <= all; n += step {
 				h, d, _ := injured(t, n, bad)
-				h.patience = patience
-				err := h.work(t.Context(), key)
+				h.timeout = timeout
+				err := h.reconcile(t.Context(), key)
 				done := h.cluster().Status.AgentDeployedGeneration != nil
 				if err == nil && !done {
 					require.Equal(t, metav1.ConditionFalse, metav1.ConditionStatus(h.imported(t).Status), "call %d: neither done nor said", n)
@@ -119,7 +119,7 @@ func TestEachBadAnswerAtEachCallIsSurvived(t *testing.T) {
 					require.NotEmpty(t, h.imported(t).Message, "call %d", n)
 				}
 				d.Intercept(nil)
-				h.patience = importPatience
+				h.timeout = importTimeout
 				h.work1(t)
 				require.Equal(t, "Imported", h.imported(t).Reason, "call %d", n)
 				require.Equal(t, want, d.objects(), "call %d", n)
@@ -145,7 +145,7 @@ func TestEachErrorOfTheHubIsSurvived(t *testing.T) {
 				h.change(t, func(c *fleet.Cluster) { c.Spec.RedeployAgentGeneration = 1 })
 				h.fails[call] = failure
 				for range 3 {
-					_ = h.work(t.Context(), key)
+					_ = h.reconcile(t.Context(), key)
 					if h.tokens.Live(workspace, tokenName) != nil {
 						h.answerToken(t)
 					}

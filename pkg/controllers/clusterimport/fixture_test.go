@@ -158,7 +158,7 @@ func newHub(t *testing.T) *hub {
 		Config: h.source, Settings: settings, Names: hubNames(), Clock: h.clock, HubUID: hubUID,
 	}
 	h.handler = newHandler(deps)
-	h.queue = kube.NewQueue("test", 1, time.Second, time.Minute, h.work)
+	h.queue = kube.NewQueue("test", 1, time.Second, time.Minute, h.reconcile)
 	h.configure(t, nil)
 	addIndexers(deps)
 	h.tokens.Now = func() time.Time { return h.clock.Now() }

@@ -15,8 +15,8 @@ import (
 const (
 	healFirst = time.Minute
 	healLast  = 30 * time.Minute
-	// joinPatience is how long an imported agent may take to register before it is put there once more.
-	joinPatience = 10 * time.Minute
+	// joinTimeout is how long an imported agent may take to register before it is put there once more.
+	joinTimeout = 10 * time.Minute
 	// settling is how long an agent may take, after the hub was away, to find that it is back and to go on.
 	settling = 2 * time.Minute
 )
@@ -40,7 +40,7 @@ func decideHealing(f facts) *plan {
 			wait = 0 // what it was given is of no use: there is nothing to wait for
 		}
 	case !registered:
-		reason, wait = "the agent has not registered", joinPatience
+		reason, wait = "the agent has not registered", joinTimeout
 	default:
 		return nil
 	}
@@ -48,7 +48,7 @@ func decideHealing(f facts) *plan {
 	switch held, connectedOnce := heldFor(status.Conditions, f.record.Time); {
 	case connectedOnce && attempts == 0:
 		wait = 0 // what went well at first was lost; put it right at once
-	case held >= joinPatience:
+	case held >= joinTimeout:
 		attempts, wait = 0, 0 // the last healing did help; this is a new trouble
 	}
 	if f.record.Generation != agentmanifest.Generation(f.options) {

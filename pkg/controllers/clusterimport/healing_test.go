@@ -8,7 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/process"
 	"github.com/rancher/fleet/pkg/registration"
 )
 
@@ -42,9 +42,9 @@ func TestHealing(t *testing.T) {
 	dead := func(f *facts) { f.accountLives = false }
 	// The hub is in touch with its API server again for so long.
 	back := func(d time.Duration) func(*facts) {
-		return func(f *facts) { f.touch = kube.Touch{Since: now.Add(-d)} }
+		return func(f *facts) { f.touch = process.Connectivity{Since: now.Add(-d)} }
 	}
-	away := func(f *facts) { f.touch = kube.Touch{Since: now.Add(-time.Hour), Lost: true} }
+	away := func(f *facts) { f.touch = process.Connectivity{Since: now.Add(-time.Hour), Lost: true} }
 	newImage := func(f *facts) { f.config.AgentImage = "rancher/fleet-agent:v2" }
 	for name, test := range map[string]struct {
 		cluster  *fleet.Cluster
@@ -127,8 +127,8 @@ func TestACorrectedPullSecretDoesNotWaitForHealingNorPutItOff(t *testing.T) {
 	f.record.Time, f.record.PullSecrets, f.pullSecrets = now.Add(-time.Minute), "wrong", "corrected"
 	p := decide(f)
 	assert.Equal(t, refresh, p.action)
-	assert.Equal(t, joinPatience-time.Minute, p.again)
+	assert.Equal(t, joinTimeout-time.Minute, p.again)
 
-	f.record.Time = now.Add(-joinPatience)
+	f.record.Time = now.Add(-joinTimeout)
 	assert.Equal(t, install, decide(f).action, "an import copies it as well")
 }

@@ -197,7 +197,7 @@ func TestAChangedKubeconfigIsLookedInto(t *testing.T) {
 		h, d := joined(t)
 		d.refuse("nothing", 0, "", "")
 		h.secrets.Add(kubeconfigSecret(map[string][]byte{keyKubeconfig: []byte(strings.Replace(string(d.kubeconfig), serverOf(string(d.kubeconfig)), "https://127.0.0.1:1", 1))}))
-		require.Error(t, h.work(t.Context(), key))
+		require.Error(t, h.reconcile(t.Context(), key))
 		assert.Equal(t, "Unreachable", h.imported(t).Reason)
 		h.secrets.Add(kubeconfigSecret(map[string][]byte{keyKubeconfig: d.kubeconfig}))
 		h.work1(t)

@@ -91,5 +91,5 @@ func TestAKubeconfigThatMayNotLookForAnEarlierAgentImports(t *testing.T) {
 
 	blind(http.StatusServiceUnavailable, metav1.StatusReasonServiceUnavailable)
 	h.change(t, func(c *fleet.Cluster) { c.Spec.RedeployAgentGeneration++ })
-	require.Error(t, h.work(t.Context(), key), "in doubt it is tried again")
+	require.Error(t, h.reconcile(t.Context(), key), "in doubt it is tried again")
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/rancher/fleet/pkg/agentmanifest"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
-	"github.com/rancher/fleet/pkg/registration"
 )
 
 // lateOptions are settings that are found wanting only when the agent's objects are made from them.
@@ -50,9 +49,9 @@ func TestOptionsThatAreRefusedInAnImportAreFinal(t *testing.T) {
 		client, err := h.connect(h.client(t, d))
 		require.NoError(t, err)
 		defer client.Close()
-		err = h.deploy(t.Context(), client, factsOf(cluster(spoil)), site{}, registration.Bootstrap{})
+		err = h.reinstall(t.Context(), client, &state{facts: factsOf(cluster(spoil))})
 		require.ErrorContains(t, err, field)
-		require.NoError(t, h.outcome(t.Context(), h.client(t, d), install, err))
+		require.NoError(t, h.reportFailure(t.Context(), h.client(t, d), install, err))
 		assert.Equal(t, "InvalidAgentOptions", h.imported(t).Reason)
 		assert.Empty(t, d.Writes())
 	}

@@ -13,7 +13,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientfactory"
 )
 
 // isPullSecret says whether a Secret is for pulling images. Others in the hub's namespace open the hub itself: a name that was
@@ -61,7 +61,7 @@ func (h *handler) isPulledWith(namespace, name string) bool {
 }
 
 // copyPullSecrets brings the hub's own pull secrets to the agent.
-func (h *handler) copyPullSecrets(ctx context.Context, d *kube.Downstream, f facts) error {
+func (h *handler) copyPullSecrets(ctx context.Context, d *clientfactory.Downstream, f facts) error {
 	secrets, err := h.pullSecrets(f, func(name, why string) {
 		logrus.WithField("secret", h.Names.System+"/"+name).Warn("A pull secret of the configuration (imagePullSecrets) " + why)
 	})
@@ -83,24 +83,19 @@ func (h *handler) copyPullSecrets(ctx context.Context, d *kube.Downstream, f fac
 
 // refresh copies pull secrets again, which were changed since the import. The agent is left as it is: who pulls an image reads them
 // then.
-func (h *handler) refresh(ctx context.Context, f facts, p plan) error {
-	d, err := h.connect(f)
+func (h *handler) refresh(ctx context.Context, d *clientfactory.Downstream, s *state) error {
+	f := s.facts
+	found, err := h.visit(ctx, d, f)
 	if err != nil {
 		return err
 	}
-	defer d.Close()
-	s, err := h.visit(ctx, d, f)
-	if err != nil {
-		return err
-	}
-	if s.place.clusterUID != f.record.ClusterUID {
-		p.fresh = true
-		return h.install(ctx, f, p)
+	if found.place.clusterUID != f.record.ClusterUID {
+		return h.reinstall(ctx, d, s)
 	}
 	if err := h.copyPullSecrets(ctx, d, f); err != nil {
 		return err
 	}
 	record := f.record
 	record.PullSecrets = f.pullSecrets
-	return ours(h.writeRecord(f.cluster, record))
+	return hubError(h.writeRecord(f.cluster, record))
 }

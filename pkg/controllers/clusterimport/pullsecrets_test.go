@@ -65,7 +65,7 @@ func TestAPullSecretThatCannotBeCopiedIsTriedAgain(t *testing.T) {
 	h, d := pulling(t)
 	h.secrets.Add(pullSecret(`{"auths":{"registry.example.com":{}}}`))
 	d.refuse("/secrets/pull", http.StatusForbidden, metav1.StatusReasonForbidden, "no")
-	require.Error(t, h.work(t.Context(), key))
+	require.Error(t, h.reconcile(t.Context(), key))
 	assert.Equal(t, "Forbidden", h.imported(t).Reason)
 	d.Intercept(nil)
 	h.work1(t)

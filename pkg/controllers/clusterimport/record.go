@@ -51,8 +51,8 @@ func replaces(f facts, s site) string {
 	return ""
 }
 
-// errOvertaken says that somebody else wrote to the Cluster first; the next try sees what.
-var errOvertaken = errors.New("the Cluster was changed meanwhile")
+// errConflict says that somebody else wrote to the Cluster first; the next try sees what.
+var errConflict = errors.New("the Cluster was changed meanwhile")
 
 // errGone ends an import whose Cluster went meanwhile.
 var errGone = errors.New("the Cluster was deleted")
@@ -62,7 +62,7 @@ var errGone = errors.New("the Cluster was deleted")
 func (h *handler) begin(f facts, record registration.Import) (facts, error) {
 	cluster := f.cluster
 	if f.imported || cluster.Status.AgentConfigChanged {
-		updated, err := kube.UpdateStatus(h.Clusters, cluster.Namespace, cluster.Name, kube.ClusterStatus, func(status *fleet.ClusterStatus) {
+		updated, err := kube.UpdateStatusOf(h.Clusters, cluster, kube.ClusterStatus, func(status *fleet.ClusterStatus) {
 			status.AgentDeployedGeneration, status.AgentConfigChanged = nil, false
 		})
 		if err != nil {
@@ -110,7 +110,7 @@ func (h *handler) writeRecord(cluster *fleet.Cluster, record registration.Import
 	updated.Annotations[names.ImportAnnotation] = record.Annotation()
 	updated, err := h.Clusters.Update(updated)
 	if apierrors.IsConflict(err) {
-		return fmt.Errorf("recording the import on cluster %s/%s: %w: %w", cluster.Namespace, cluster.Name, errOvertaken, err)
+		return fmt.Errorf("recording the import on cluster %s/%s: %w: %w", cluster.Namespace, cluster.Name, errConflict, err)
 	}
 	if err != nil {
 		return fmt.Errorf("recording the import on cluster %s/%s: %w", cluster.Namespace, cluster.Name, err)

@@ -98,7 +98,7 @@ func TestARecordThatSomebodyElseOvertookIsTriedAgainInSilence(t *testing.T) {
 	h.answerToken(t)
 	h.writes()
 	h.fails[noteRecord] = apierrors.NewConflict(schema.GroupResource{Resource: "clusters"}, edge, errors.New("changed"))
-	require.ErrorIs(t, h.work(t.Context(), key), errOvertaken)
+	require.ErrorIs(t, h.reconcile(t.Context(), key), errConflict)
 	assert.Equal(t, []string{noteRecord}, h.writes())
 	assert.Empty(t, d.Writes())
 	delete(h.fails, noteRecord)

@@ -117,7 +117,7 @@ func TestAClusterThatDoesNotSayWhoItIsKeepsItsAgent(t *testing.T) {
 				answer(w, r)
 				return true
 			})
-			require.ErrorContains(t, h.work(t.Context(), localKey), "kube-system", "it is tried again")
+			require.ErrorContains(t, h.reconcile(t.Context(), localKey), "kube-system", "it is tried again")
 			assert.Equal(t, []string{"updateStatus Cluster " + localKey}, h.writes(), "the failure is shown, and the bundle stays")
 			assert.Equal(t, before, d.objects())
 			assert.Empty(t, d.Writes())
@@ -137,13 +137,13 @@ func TestALocalAgentThatIsSwitchedOffIsNotPutThere(t *testing.T) {
 	got, err := h.onChange(localKey, c)
 	require.NoError(t, err)
 	assert.Same(t, c, got)
-	require.NoError(t, h.work(t.Context(), localKey))
+	require.NoError(t, h.reconcile(t.Context(), localKey))
 	assert.Empty(t, h.writes())
 	assert.Empty(t, d.Requests())
 
 	h.clusters.Add(cluster(imported, func(c *fleet.Cluster) { c.Namespace, c.Name, c.Spec.KubeConfigSecret = "fleet-local", "local", "" }))
-	require.NoError(t, h.work(t.Context(), localKey))
-	require.NoError(t, h.work(t.Context(), localKey))
+	require.NoError(t, h.reconcile(t.Context(), localKey))
+	require.NoError(t, h.reconcile(t.Context(), localKey))
 	assert.Equal(t, []string{"updateStatus Cluster " + localKey}, h.writes(), "it was put there, and nobody says how to reach it: that is said once")
 	status := h.clusters.Live("fleet-local", "local").Status
 	assert.NotNil(t, status.AgentDeployedGeneration)

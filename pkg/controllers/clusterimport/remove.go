@@ -12,16 +12,13 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientfactory"
 	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/registration"
 )
 
 // prune removes the agent from the namespaces that it has left, now that the new one has reported.
-func (h *handler) prune(ctx context.Context, f facts) error {
-	d, err := h.connect(f)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
+func (h *handler) prune(ctx context.Context, d *clientfactory.Downstream, f facts) error {
 	uid, err := clusterUID(ctx, d)
 	if err != nil {
 		return err
@@ -46,14 +43,14 @@ func (h *handler) prune(ctx context.Context, f facts) error {
 		}
 		record.Older = false
 	}
-	return ours(h.writeRecord(f.cluster, record))
+	return hubError(h.writeRecord(f.cluster, record))
 }
 
 // removeOlder removes the StatefulSet of an agent of before: its Pod goes with it, and nothing else that both have.
-func (h *handler) removeOlder(ctx context.Context, d *kube.Downstream, f facts) error {
+func (h *handler) removeOlder(ctx context.Context, d *clientfactory.Downstream, f facts) error {
 	me := h.me(f.cluster)
 	s, err := removal{d, me, f.record.Namespace}.look(ctx)
-	if errors.Is(err, errAnothers) || (err == nil && !s.mark.of(me)) {
+	if errors.Is(err, errNotOwner) || (err == nil && !s.mark.of(me)) {
 		return nil // what is in it is not ours any more
 	}
 	if err != nil {
@@ -65,38 +62,6 @@ func (h *handler) removeOlder(ctx context.Context, d *kube.Downstream, f facts) 
 		return fmt.Errorf("removing the earlier agent: StatefulSet %s/%s: %w", f.record.Namespace, names.AgentDeployment, err)
 	}
 	return nil
-}
-
-// teardown removes the agent of the local cluster, after it is proved that the kubeconfig leads to the hub itself: a
-// cluster that is merely named local keeps its agent.
-func (h *handler) teardown(ctx context.Context, f facts) error {
-	d, err := h.connect(f)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	uid, err := clusterUID(ctx, d)
-	if err != nil {
-		return err
-	}
-	if uid != h.HubUID {
-		logrus.WithField("cluster", f.cluster.Namespace+"/"+f.cluster.Name).Warn("bootstrap.localAgentDisabled: the kubeconfig leads to another cluster than this hub; its agent is left alone")
-		return ours(h.reportTornDown(f, "the kubeconfig leads to another cluster than this hub, whose agent is left alone"))
-	}
-	if err := h.dropBundle(f.cluster); err != nil {
-		return ours(err)
-	}
-	what := "the agent was removed"
-	for _, namespace := range agentNamespaces(f) {
-		left, err := h.vacate(ctx, d, f, namespace)
-		if err != nil {
-			return err
-		}
-		if !left {
-			what = fmt.Sprintf("namespace %s is another's (annotation %s there), whose agent is left alone", namespace, names.AgentOwnerAnnotation)
-		}
-	}
-	return ours(h.reportTornDown(f, what))
 }
 
 // dropBundle deletes the bundle of a cluster's agent, and none that only has its name.
@@ -128,7 +93,7 @@ func agentNamespaces(f facts) []string {
 // deleteAgent removes an agent's objects from a namespace, the Deployment first, so that nothing runs without its
 // account, and the Lease of its election last, which a pod that ends may still write. The namespace stays, with all that
 // others have there. still is asked before each of them whether it may go on.
-func deleteAgent(ctx context.Context, d *kube.Downstream, namespace string, still func() error) error {
+func deleteAgent(ctx context.Context, d *clientfactory.Downstream, namespace string, still func() error) error {
 	for _, step := range agentParts(d.Clients, namespace) {
 		if err := still(); err != nil {
 			return err
@@ -162,4 +127,136 @@ func agentParts(c kubernetes.Interface, ns string) []part {
 		{"PodDisruptionBudget", names.AgentDisruptionBudget, c.PolicyV1().PodDisruptionBudgets(ns).Delete},
 		{"Lease", names.AgentElectionLease, c.CoordinationV1().Leases(ns).Delete},
 	}
+}
+
+// teardown removes the agent of the local cluster, after it is proved that the kubeconfig leads to the hub itself: a
+// cluster that is merely named local keeps its agent.
+func (h *handler) teardown(ctx context.Context, d *clientfactory.Downstream, f facts) (message string, err error) {
+	uid, err := clusterUID(ctx, d)
+	if err != nil {
+		return "", err
+	}
+	if uid != h.HubUID {
+		logrus.WithField("cluster", f.cluster.Namespace+"/"+f.cluster.Name).Warn("bootstrap.localAgentDisabled: the kubeconfig leads to another cluster than this hub; its agent is left alone")
+		return "the kubeconfig leads to another cluster than this hub, whose agent is left alone", nil
+	}
+	if err := h.dropBundle(f.cluster); err != nil {
+		return "", hubError(err)
+	}
+	what := "the agent was removed"
+	for _, namespace := range agentNamespaces(f) {
+		left, err := h.vacate(ctx, d, f, namespace)
+		if err != nil {
+			return "", err
+		}
+		if !left {
+			what = fmt.Sprintf("namespace %s is another's (annotation %s there), whose agent is left alone", namespace, names.AgentOwnerAnnotation)
+		}
+	}
+	return what, nil
+}
+
+var (
+	// errNotOwner ends a removal: the namespace is another's meanwhile.
+	errNotOwner = errors.New("the namespace is another's")
+	// errOwnerChanged has a removal begin anew: the mark is not what it was, and is nobody else's.
+	errOwnerChanged = errors.New("its mark was changed while the agent was removed")
+)
+
+// vacate removes the agent from a namespace, and then the mark. A namespace that is another's meanwhile is left alone.
+func (h *handler) vacate(ctx context.Context, d *clientfactory.Downstream, f facts, namespace string) (left bool, err error) {
+	for try := 1; ; try++ {
+		err := removal{d, h.me(f.cluster), namespace}.run(ctx)
+		switch {
+		case err == nil:
+			return true, nil
+		case errors.Is(err, errNotOwner):
+			return false, nil
+		case try == claimTries, !errors.Is(err, errOwnerChanged) && !apierrors.IsConflict(err):
+			return false, fmt.Errorf("leaving namespace %s: %w", namespace, err)
+		}
+	}
+}
+
+// removal is the way of an agent out of a namespace. Others may want the namespace at the same time: a first import takes
+// it over, and so does a later one while the mark says that its owner is leaving. The mark is looked at before each step,
+// so that what a new owner puts there is spared but for the one call that is under way.
+type removal struct {
+	d         *clientfactory.Downstream
+	me        registration.AgentOwner
+	namespace string
+}
+
+func (r removal) run(ctx context.Context) error {
+	s, err := r.look(ctx)
+	if err != nil {
+		return err
+	}
+	expected, err := r.announce(ctx, s)
+	if err != nil {
+		return err
+	}
+	still := func() (err error) {
+		s, err = r.confirm(ctx, expected)
+		return err
+	}
+	if err := deleteAgent(ctx, r.d, r.namespace, still); err != nil {
+		return err
+	}
+	if err := still(); err != nil || !s.mark.found {
+		return err
+	}
+	if err := setMark(ctx, r.d, s, nil); err != nil && !apierrors.IsNotFound(err) {
+		return fmt.Errorf("taking the mark off: %w", err)
+	}
+	return nil
+}
+
+// look reads the mark, which has to be ours or none.
+func (r removal) look(ctx context.Context) (site, error) {
+	s := site{place: place{namespace: r.namespace}}
+	var err error
+	if s.namespace, err = readNamespace(ctx, r.d, r.namespace); err != nil {
+		return s, err
+	}
+	if s.namespace != nil {
+		s.mark = markOf(s.namespace.Annotations)
+	}
+	if s.mark.found && !s.mark.of(r.me) {
+		return s, errNotOwner
+	}
+	return s, nil
+}
+
+// announce has a mark of ours say that its owner is leaving, for the version that was looked at. It returns the digest of
+// the mark that is to stand there from now on. Nobody gets a namespace that has an end already, and one without a mark
+// needs none to be left.
+func (r removal) announce(ctx context.Context, s site) (string, error) {
+	if !s.mark.found || s.mark.owner.Leaving || s.namespace.DeletionTimestamp != nil {
+		return s.mark.digest, nil
+	}
+	leaving := r.me
+	leaving.Leaving = true
+	value := leaving.Annotation()
+	err := setMark(ctx, r.d, s, &value)
+	if apierrors.IsNotFound(err) {
+		return "", errOwnerChanged
+	}
+	if err != nil {
+		return "", fmt.Errorf("marking that the agent leaves: %w", err)
+	}
+	return digest([]byte(value)), nil
+}
+
+// confirm says whether the mark still is what it was. One of ours without the note is of an import that came after this
+// removal was decided, such as that of the process that leads now.
+func (r removal) confirm(ctx context.Context, expected string) (site, error) {
+	s, err := r.look(ctx)
+	switch {
+	case err != nil || s.mark.digest == expected:
+		return s, err
+	case s.mark.found && !s.mark.owner.Leaving:
+		return s, errors.New("an import of this Cluster has taken it anew while the agent was removed")
+	}
+	return s, errOwnerChanged
 }

@@ -26,10 +26,10 @@ func (h *hub) late() {
 // tryLate does all that an import of the second Cluster needs, as far as it is let.
 func (h *hub) tryLate(t *testing.T) {
 	t.Helper()
-	require.NoError(t, h.work(t.Context(), lateKey))
+	require.NoError(t, h.reconcile(t.Context(), lateKey))
 	if token := h.tokens.Live(workspace, "import-token-late"); token != nil {
 		h.answerTokenOf(t, token)
-		require.NoError(t, h.work(t.Context(), lateKey))
+		require.NoError(t, h.reconcile(t.Context(), lateKey))
 	}
 }
 
@@ -64,12 +64,12 @@ func TestOfTwoClustersWithOnePlaceTheSecondWaits(t *testing.T) {
 	assert.Equal(t, h.edgeMark(), d.ownerIn(system))
 
 	h.fedLate(t)
-	require.NoError(t, h.work(t.Context(), lateKey))
+	require.NoError(t, h.reconcile(t.Context(), lateKey))
 	h.writes()
 	d.Reset()
 	assert.False(t, h.fedLate(t), "no look without a change")
 	h.clock.SetTime(h.clock.Now().Add(13 * time.Hour))
-	require.NoError(t, h.work(t.Context(), lateKey))
+	require.NoError(t, h.reconcile(t.Context(), lateKey))
 	assert.Empty(t, h.writes(), "a sweep makes no token, although the first one has ended")
 	assert.Len(t, d.Requests(), 2, "and looks twice")
 	h.work1(t)
@@ -239,7 +239,7 @@ func TestAMoveThatIsCutOffIsCompleted(t *testing.T) {
 	next.work1(t)
 	next.answerToken(t)
 	d.refuse("/namespaces/"+system, http.StatusInternalServerError, metav1.StatusReasonInternalError, "cut")
-	require.Error(t, next.work(t.Context(), key))
+	require.Error(t, next.reconcile(t.Context(), key))
 	require.NotEmpty(t, record(t, next).Replaces)
 	d.Intercept(nil)
 	next.work1(t)

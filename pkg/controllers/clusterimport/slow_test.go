@@ -42,22 +42,22 @@ func TestAnImportAsAWholeHasAnEnd(t *testing.T) {
 			h, d := importing(t)
 			h.work1(t)
 			h.answerToken(t)
-			h.patience = 300 * time.Millisecond
+			h.timeout = 300 * time.Millisecond
 			d.Intercept(answer(d))
 
 			begin := time.Now()
-			err := h.work(t.Context(), key)
+			err := h.reconcile(t.Context(), key)
 
 			assert.Less(t, time.Since(begin), callTimeout/2)
 			require.ErrorContains(t, err, "Unreachable")
 			assert.Equal(t, "Unreachable", h.imported(t).Reason)
 			assert.Contains(t, h.imported(t).Message, "not done after 300ms")
 			h.writes()
-			require.Error(t, h.work(t.Context(), key))
+			require.Error(t, h.reconcile(t.Context(), key))
 			assert.NotContains(t, h.writes(), noteStatus, "it reads the same wherever it was cut")
 
 			d.Intercept(nil)
-			h.patience = importPatience
+			h.timeout = importTimeout
 			h.work1(t)
 			assert.Equal(t, "Imported", h.imported(t).Reason)
 		})
@@ -78,7 +78,7 @@ func TestAHubThatStopsCallsNoImportFailed(t *testing.T) {
 	})
 	h.writes()
 
-	require.Error(t, h.work(ctx, key))
+	require.Error(t, h.reconcile(ctx, key))
 
 	assert.Empty(t, h.writes())
 	assert.Equal(t, metav1.ConditionTrue, metav1.ConditionStatus(conditions.GetCondition(h.cluster().Status.Conditions, fleet.ClusterConditionImported).Status))

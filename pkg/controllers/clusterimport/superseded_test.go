@@ -114,7 +114,7 @@ func TestATokenThatIsTakenAwayIsReplacedWhereverTheHubEnds(t *testing.T) {
 			before := d.bootstrapToken(t)
 			h.change(t, func(c *fleet.Cluster) { c.Spec.RedeployAgentGeneration = 1 })
 			h.fails[step] = http.ErrAbortHandler
-			require.Error(t, h.work(t.Context(), key))
+			require.Error(t, h.reconcile(t.Context(), key))
 			delete(h.fails, step)
 			h.change(t, func(c *fleet.Cluster) { c.Spec.RedeployAgentGeneration = 0 })
 			h.work1(t)
@@ -162,7 +162,7 @@ func TestAClusterThatCannotBeReachedKeepsWhatItsAgentWasGiven(t *testing.T) {
 			h.change(t, is(fleet.ClusterConditionAgentConnected, metav1.ConditionFalse, "Silent", h.clock.Now()))
 			refuse(t, d)
 			for range 3 {
-				_ = h.work(t.Context(), key)
+				_ = h.reconcile(t.Context(), key)
 			}
 			assert.Equal(t, []string{noteStatus}, h.writes())
 			assert.Equal(t, token, h.tokens.Live(workspace, tokenName).UID)

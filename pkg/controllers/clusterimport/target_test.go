@@ -15,7 +15,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/config"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 )
 
 func TestWhatKeepsATargetFromBeingKnown(t *testing.T) {
@@ -96,7 +96,7 @@ func TestAnAgentIsGivenTheCAsThatItsTrustAccepts(t *testing.T) {
 						f.secret.Data[keyServerCA], f.config.APIServerCA = ca, nil
 					}
 				}))
-				refused := kube.WithTrust(&rest.Config{Host: hubURL}, mode, ca)
+				refused := clientconfig.WithTrust(&rest.Config{Host: hubURL}, mode, ca)
 				assert.Equal(t, refused != nil, problem != nil, "%s in the %s, %s: %v", name, where, mode, refused)
 			}
 		}

@@ -41,7 +41,7 @@ const localKey = "fleet-local/local"
 func TestTheLocalAgentIsTornDownOnceItIsProvedToBeTheHubs(t *testing.T) {
 	h, d := localHub(t, func(d *downstream) string { return d.uid })
 
-	require.NoError(t, h.work(t.Context(), localKey))
+	require.NoError(t, h.reconcile(t.Context(), localKey))
 
 	assert.Equal(t, []string{"delete Bundle fleet-local/fleet-agent-local", "updateStatus Cluster " + localKey}, h.writes())
 	assert.Empty(t, d.objects())
@@ -52,12 +52,12 @@ func TestTheLocalAgentIsTornDownOnceItIsProvedToBeTheHubs(t *testing.T) {
 	assert.Equal(t, "LocalAgentDisabled", c.Reason)
 	assert.Contains(t, c.Message, "removed")
 	d.Reset()
-	require.NoError(t, h.work(t.Context(), localKey))
+	require.NoError(t, h.reconcile(t.Context(), localKey))
 	assert.Empty(t, h.writes())
 	assert.Empty(t, d.Requests())
 
 	h.configure(t, map[string]any{"bootstrap": config.Bootstrap{Namespace: "fleet-local"}})
-	require.NoError(t, h.work(t.Context(), localKey))
+	require.NoError(t, h.reconcile(t.Context(), localKey))
 	assert.Equal(t, []string{"create Token fleet-local/import-token-local"}, h.writes(), "wanted again, it is put there again")
 }
 
@@ -66,7 +66,7 @@ func TestAClusterThatIsMerelyNamedLocalKeepsItsAgent(t *testing.T) {
 	for _, uid := range []string{"uid-of-another", ""} {
 		h, d := localHub(t, func(*downstream) string { return uid })
 		before := d.objects()
-		require.NoError(t, h.work(t.Context(), localKey))
+		require.NoError(t, h.reconcile(t.Context(), localKey))
 		assert.Equal(t, before, d.objects())
 		assert.Equal(t, 1, h.bundles.Len())
 		c := conditions.GetCondition(h.clusters.Live("fleet-local", "local").Status.Conditions, fleet.ClusterConditionImported)
@@ -77,12 +77,12 @@ func TestAClusterThatIsMerelyNamedLocalKeepsItsAgent(t *testing.T) {
 func TestATeardownThatFailsIsTriedAgain(t *testing.T) {
 	h, d := localHub(t, func(d *downstream) string { return d.uid })
 	h.fails["delete Bundle fleet-local/fleet-agent-local"] = errors.New("no")
-	require.Error(t, h.work(t.Context(), localKey))
+	require.Error(t, h.reconcile(t.Context(), localKey))
 	delete(h.fails, "delete Bundle fleet-local/fleet-agent-local")
 	d.refuse("/secrets/", http.StatusForbidden, metav1.StatusReasonForbidden, "no")
-	require.Error(t, h.work(t.Context(), localKey))
+	require.Error(t, h.reconcile(t.Context(), localKey))
 	d.Intercept(nil)
-	require.NoError(t, h.work(t.Context(), localKey))
+	require.NoError(t, h.reconcile(t.Context(), localKey))
 	assert.Empty(t, d.objects())
 }
 
@@ -94,7 +94,7 @@ func TestATeardownWaitsForItsKubeconfig(t *testing.T) {
 	before := d.objects()
 	h.secrets.Remove("fleet-local", "kubeconfig")
 	for range 3 {
-		require.NoError(t, h.work(t.Context(), localKey), "it waits, and is not tried again and again")
+		require.NoError(t, h.reconcile(t.Context(), localKey), "it waits, and is not tried again and again")
 	}
 	assert.Equal(t, []string{"updateStatus Cluster " + localKey}, h.writes())
 	status := h.clusters.Live("fleet-local", "local").Status
@@ -107,7 +107,7 @@ func TestATeardownWaitsForItsKubeconfig(t *testing.T) {
 	assert.Empty(t, d.Requests())
 
 	h.secrets.Add(kubeconfig)
-	require.NoError(t, h.work(t.Context(), localKey))
+	require.NoError(t, h.reconcile(t.Context(), localKey))
 	assert.Empty(t, d.objects())
 	c = conditions.GetCondition(h.clusters.Live("fleet-local", "local").Status.Conditions, fleet.ClusterConditionImported)
 	assert.Equal(t, "LocalAgentDisabled", c.Reason)

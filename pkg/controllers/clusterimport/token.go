@@ -2,11 +2,15 @@ package clusterimport
 
 import (
 	"fmt"
+	"slices"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/desired"
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
@@ -28,7 +32,7 @@ func (h *handler) bootstrapFor(f facts, p plan) (*registration.Bootstrap, *fleet
 		return nil, nil, nil
 	}
 	if !ownedBy(token, c) {
-		return nil, nil, &trouble{reason: "ImportTokenTaken", err: fmt.Errorf(
+		return nil, nil, &importError{reason: "ImportTokenTaken", err: fmt.Errorf(
 			"ClusterRegistrationToken %s exists and was not made for this cluster; delete it", name)}
 	}
 	if spent(token, f, p) {
@@ -43,13 +47,8 @@ func (h *handler) bootstrapFor(f facts, p plan) (*registration.Bootstrap, *fleet
 	return h.readValues(f, p, token)
 }
 
-func ownedBy(token *fleet.ClusterRegistrationToken, c *fleet.Cluster) bool {
-	for _, ref := range token.OwnerReferences {
-		if ref.UID == c.UID {
-			return true
-		}
-	}
-	return false
+func ownedBy(obj, owner metav1.Object) bool {
+	return slices.ContainsFunc(obj.GetOwnerReferences(), func(ref metav1.OwnerReference) bool { return ref.UID == owner.GetUID() })
 }
 
 // spent says that a token is of no use for an import: the one before had it, or it ends.
@@ -57,8 +56,8 @@ func spent(token *fleet.ClusterRegistrationToken, f facts, p plan) bool {
 	return p.fresh && string(token.UID) == f.record.TokenUID || ends(token, f)
 }
 
-// takesAway says that an import begins with taking away what the one before gave the agent.
-func (h *handler) takesAway(f facts, p plan) bool {
+// replacesToken says that an import begins with taking away what the one before gave the agent.
+func (h *handler) replacesToken(f facts, p plan) bool {
 	token, err := h.Tokens.Cache().Get(f.cluster.Namespace, names.ImportToken(f.cluster.Name))
 	return err == nil && token.DeletionTimestamp == nil && ownedBy(token, f.cluster) && spent(token, f, p)
 }
@@ -66,7 +65,7 @@ func (h *handler) takesAway(f facts, p plan) bool {
 // ends says that a token has not enough of its life left for an agent to be started and to ask.
 func ends(token *fleet.ClusterRegistrationToken, f facts) bool {
 	return token.Spec.TTL != nil && token.Spec.TTL.Duration > 0 &&
-		token.CreationTimestamp.Add(token.Spec.TTL.Duration).Sub(f.now) < joinPatience
+		token.CreationTimestamp.Add(token.Spec.TTL.Duration).Sub(f.now) < joinTimeout
 }
 
 func (h *handler) createToken(c *fleet.Cluster, name string) error {
@@ -95,7 +94,7 @@ func (h *handler) readValues(f facts, p plan, token *fleet.ClusterRegistrationTo
 	if err != nil {
 		return nil, nil, fmt.Errorf("reading the values of token %s: %w", token.Name, err)
 	}
-	if secret.Type != names.ValuesSecretType || !forToken(secret.OwnerReferences, token) {
+	if secret.Type != names.ValuesSecretType || !ownedBy(secret, token) {
 		return nil, nil, nil
 	}
 	// The values may lack an address of the hub where only the kubeconfig secret has one; it is put in here, and what is
@@ -114,12 +113,40 @@ func (h *handler) readValues(f facts, p plan, token *fleet.ClusterRegistrationTo
 	return &bootstrap, token, nil
 }
 
-// forToken keeps the values of an earlier token of the same name out.
-func forToken(refs []metav1.OwnerReference, token *fleet.ClusterRegistrationToken) bool {
-	for _, ref := range refs {
-		if ref.UID == token.UID {
-			return true
-		}
+// tokenNotReady is why a token is not ready, and its reason, both empty where it is, or was not yet looked at.
+func tokenNotReady(token *fleet.ClusterRegistrationToken) (reason, message string) {
+	ready := conditions.GetCondition(token.Status.Conditions, fleet.TokenConditionReady)
+	if ready == nil || ready.Status != corev1.ConditionFalse {
+		return "", ""
 	}
-	return false
+	return ready.Reason, ready.Message
+}
+
+// awaitToken changes the plan to report a stuck import token. A token that is only being created is not worth a write.
+func (h *handler) awaitToken(s *state) error {
+	token, err := h.Tokens.Cache().Get(s.cluster.Namespace, names.ImportToken(s.cluster.Name))
+	if err != nil || !ownedBy(token, s.cluster) {
+		return desired.Keep
+	}
+	reason, message := tokenNotReady(token)
+	if !registration.IsTokenStuck(reason) {
+		return desired.Keep
+	}
+	s.plan = plan{action: await, reason: reasonWaitToken, message: plain(fmt.Errorf("ClusterRegistrationToken %s: %s: %s", token.Name, reason, message))}
+	return nil
+}
+
+// tokenVersion changes with the import token of a cluster, with its values, and with what keeps it from having any.
+func (h *handler) tokenVersion(c *fleet.Cluster) string {
+	name := names.ImportToken(c.Name)
+	token, err := h.Tokens.Cache().Get(c.Namespace, name)
+	if err != nil {
+		return ""
+	}
+	reason, _ := tokenNotReady(token)
+	version := string(token.UID) + "/" + reason
+	if secret, err := h.Secrets.Cache().Get(c.Namespace, name); err == nil {
+		version += "/" + secret.ResourceVersion
+	}
+	return version
 }

@@ -2,7 +2,6 @@ package clusterimport
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/rancher/wrangler/v3/pkg/relatedresource"
@@ -12,6 +11,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/config"
+	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/names"
 )
 
@@ -21,7 +21,7 @@ func (h *handler) clustersOfSecret(namespace, name string, obj runtime.Object) (
 	if h.isPulledWith(namespace, name) {
 		return h.importedKeys()
 	}
-	keys, err := keysOf(h.Clusters.Cache().GetByIndex(clustersBySecret, namespace+"/"+name))
+	keys, err := kube.Keys(h.Clusters.Cache().GetByIndex(clustersBySecret, namespace+"/"+name))
 	if secret, ok := obj.(*corev1.Secret); err != nil || !ok || secret.Type != names.ValuesSecretType {
 		return keys, err
 	}
@@ -31,7 +31,7 @@ func (h *handler) clustersOfSecret(namespace, name string, obj runtime.Object) (
 
 // clustersOfToken finds the cluster that the hub's own token is for, by its name: the token may be gone.
 func (h *handler) clustersOfToken(namespace, name string, _ runtime.Object) ([]relatedresource.Key, error) {
-	return keysOf(h.Clusters.Cache().GetByIndex(clustersByToken, namespace+"/"+name))
+	return kube.Keys(h.Clusters.Cache().GetByIndex(clustersByToken, namespace+"/"+name))
 }
 
 // clusterOfAccount finds the cluster that an import account is for: when the account goes before the agent registered,
@@ -51,30 +51,17 @@ func (h *handler) clusterOfAccount(namespace, _ string, obj runtime.Object) ([]r
 // tokenKind is the kind of the owner of an import account.
 const tokenKind = "ClusterRegistrationToken"
 
-func keysOf(clusters []*fleet.Cluster, err error) ([]relatedresource.Key, error) {
-	keys := make([]relatedresource.Key, 0, len(clusters))
-	for _, c := range clusters {
-		keys = append(keys, relatedresource.NewKey(c.Namespace, c.Name))
-	}
-	return keys, err
-}
-
 // importedKeys are the clusters that a hub imports.
 func (h *handler) importedKeys() ([]relatedresource.Key, error) {
 	clusters, err := h.Clusters.Cache().List("", labels.Everything())
-	return keysOf(slices.DeleteFunc(slices.Clone(clusters), func(c *fleet.Cluster) bool { return c.Spec.KubeConfigSecret == "" }), err)
+	return kube.Keys(slices.DeleteFunc(slices.Clone(clusters), func(c *fleet.Cluster) bool { return c.Spec.KubeConfigSecret == "" }), err)
 }
 
 // onConfig has every cluster looked at again. Whether anything is to be done is decided for each on its own.
 func (h *handler) onConfig(context.Context, config.Config) error {
-	clusters, err := h.Clusters.Cache().List("", labels.Everything())
-	if err != nil {
-		return fmt.Errorf("listing clusters: %w", err)
+	keys, err := h.importedKeys()
+	for _, key := range keys {
+		h.Clusters.EnqueueAfter(key.Namespace, key.Name, 0)
 	}
-	for _, c := range clusters {
-		if c.Spec.KubeConfigSecret != "" {
-			h.Clusters.EnqueueAfter(c.Namespace, c.Name, 0)
-		}
-	}
-	return nil
+	return err
 }

@@ -1,11 +1,13 @@
 package clusterregistration
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/safetext"
 )
 
 // checkToken says why the token that a request came with does not lead to this cluster.
@@ -90,4 +92,85 @@ func checkAdmission(in input, cluster *fleet.Cluster) *decision {
 func approved(r *fleet.ClusterRegistration) bool {
 	a := r.Status.Approval
 	return a != nil && (a.Decision == approvalApprove || a.Decision == approvalReplace)
+}
+
+// deniedTwin is a denied request of the same client with the same key: to ask again with it under another name is no way
+// round a denial.
+func (h *handler) deniedTwin(r *fleet.ClusterRegistration) (*fleet.ClusterRegistration, error) {
+	all, err := h.Registrations.Cache().GetByIndex(deniedRequests, identityKey(r))
+	if err != nil {
+		return nil, fmt.Errorf("listing denied registrations: %w", err)
+	}
+	others := slices.DeleteFunc(slices.Clone(all), func(other *fleet.ClusterRegistration) bool {
+		return other.UID == r.UID || other.DeletionTimestamp != nil
+	})
+	if len(others) == 0 {
+		return nil, nil
+	}
+	// Any one would do; always the same one keeps the message from changing.
+	return slices.MinFunc(others, func(a, b *fleet.ClusterRegistration) int { return cmp.Compare(a.Name, b.Name) }), nil
+}
+
+// identityKey tells who asks: a client with a key, or without one.
+func identityKey(r *fleet.ClusterRegistration) string {
+	fingerprint := ""
+	if pin := offeredPin(r); pin != nil {
+		fingerprint = pin.Fingerprint
+	}
+	return r.Namespace + "/" + fingerprint + "/" + r.Spec.ClientID
+}
+
+func denied(r *fleet.ClusterRegistration) bool {
+	return r.Status.Approval != nil && r.Status.Approval.Decision == approvalDeny
+}
+
+// grantedAnew says that nothing but its denial keeps this agent out: asked for again, the request would be granted. A
+// denial of that kind stays, or its end would undo it.
+func grantedAnew(in input) bool {
+	in.request = in.request.DeepCopy()
+	in.request.Status = fleet.ClusterRegistrationStatus{}
+	in.deniedTwin = nil
+	switch decide(in).outcome {
+	case refuse, revoke:
+		return false
+	}
+	return true
+}
+
+// Bounds of what messages repeat, in characters.
+const (
+	maxPerson = 100
+	maxWords  = 200
+)
+
+// verb is what a person types to decide on a request.
+func verb(what string, r *fleet.ClusterRegistration) string {
+	return fmt.Sprintf("`fleet registration %s %s -n %s`", what, r.Name, r.Namespace)
+}
+
+// deniedMessage names the command that overrules the denial, as it has to be typed.
+func deniedMessage(in input) string {
+	r := in.request
+	by, why := safetext.Printable(r.Status.Approval.By, maxPerson), safetext.Printable(r.Status.Approval.Reason, maxWords)
+	message := "denied (status.approval)"
+	if by != "" {
+		message += " by " + by
+	}
+	if why != "" {
+		message += ": " + why
+	}
+	approve := "approve"
+	if cluster, _ := findCluster(in); cluster != nil {
+		if _, d := decidePin(in, cluster); d != nil && d.reason == reasonIdentityConflict {
+			approve = "approve --replace"
+		}
+	}
+	return message + "; to let it in after all, " + verb(approve, r)
+}
+
+func unknownToken(name, workspace string) string {
+	if name == "" {
+		return fmt.Sprintf("the request has no label %s, and no cluster of %s with its spec.clientID has an import token", names.RegistrationTokenLabel, workspace)
+	}
+	return fmt.Sprintf("registration token %q (label %s) does not exist in %s", name, names.RegistrationTokenLabel, workspace)
 }

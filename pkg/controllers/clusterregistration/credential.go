@@ -11,6 +11,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/satoken"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -86,7 +87,7 @@ func (m *minter) accountLives(namespace, name, uid string) bool {
 
 func (m *minter) mint(ctx context.Context, in input, cluster *fleet.Cluster, name string) (*corev1.Secret, fleet.CredentialRecord, error) {
 	r := in.request
-	minted, err := kube.Issuer{Clients: m.Clients, Secrets: m.Secrets}.Issue(ctx, kube.CredentialOrder{
+	minted, err := satoken.Issuer{Clients: m.Clients, Secrets: m.Secrets}.Issue(ctx, satoken.Request{
 		Namespace: in.namespaces.Agents, Account: account(r), Owner: owner(r), Now: m.Clock.Now(),
 		Life: registration.Lifetime(cluster, in.config), AtLeast: registration.LeastLife(cluster, in.config),
 	})

@@ -122,7 +122,7 @@ type decision struct {
 	forget bool
 }
 
-func decide(in input) decision { return withinBounds(in, answer(in)) }
+func decide(in input) decision { return enforceLimit(in, answer(in)) }
 
 // answer is what becomes of a request, however many others there are.
 func answer(in input) decision {

@@ -23,6 +23,7 @@ import (
 	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/config"
 	"github.com/rancher/fleet/pkg/controllers/controllertest"
+	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -286,7 +287,7 @@ func jwt(id, accountUID string) string {
 // look runs the handler once, with the request as the cache has it.
 func (h *hub) look(t *testing.T, name string) error {
 	t.Helper()
-	r, err := found(h.registrations.Cache().Get(workspace, name))
+	r, err := kube.Optional(h.registrations.Cache().Get(workspace, name))
 	require.NoError(t, err)
 	_, err = h.onChange(workspace+"/"+name, r)
 	return err

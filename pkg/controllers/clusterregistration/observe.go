@@ -4,12 +4,12 @@ import (
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/validate/content"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -23,7 +23,7 @@ func (h *handler) observe(r *fleet.ClusterRegistration) (input, error) {
 	if err = h.observeClusters(&in); err != nil {
 		return in, err
 	}
-	mine, err := found(h.Accounts.Cache().Get(h.Names.Agents, account(r)))
+	mine, err := kube.Optional(h.Accounts.Cache().Get(h.Names.Agents, account(r)))
 	if err != nil {
 		return in, fmt.Errorf("reading the request account: %w", err)
 	}
@@ -47,7 +47,7 @@ func (h *handler) observe(r *fleet.ClusterRegistration) (input, error) {
 	if in.tokenSpent, err = h.tokenSpent(r, in.token); err != nil {
 		return in, err
 	}
-	importer, err := found(h.Accounts.Cache().Get(h.Names.Registration, names.Account(in.token.Name, string(in.token.UID))))
+	importer, err := kube.Optional(h.Accounts.Cache().Get(h.Names.Registration, names.Account(in.token.Name, string(in.token.UID))))
 	if err != nil {
 		return in, fmt.Errorf("reading the import account: %w", err)
 	}
@@ -55,14 +55,6 @@ func (h *handler) observe(r *fleet.ClusterRegistration) (input, error) {
 		in.importAccountUID = string(importer.UID)
 	}
 	return in, nil
-}
-
-// found turns "not found" into nil.
-func found[T any](obj *T, err error) (*T, error) {
-	if apierrors.IsNotFound(err) {
-		return nil, nil
-	}
-	return obj, err
 }
 
 // tokenOf is the token that a request names. An agent of before tokens had names leaves the label out; the hub's own
@@ -76,7 +68,7 @@ func (h *handler) tokenOf(r *fleet.ClusterRegistration) (*fleet.ClusterRegistrat
 		}
 		name = names.ImportToken(oldest(clusters).Name)
 	}
-	token, err := found(h.Tokens.Cache().Get(r.Namespace, name))
+	token, err := kube.Optional(h.Tokens.Cache().Get(r.Namespace, name))
 	if err != nil {
 		return nil, fmt.Errorf("reading registration token %s: %w", name, err)
 	}
@@ -118,7 +110,7 @@ func (h *handler) observeClusters(in *input) error {
 	if c := in.matched; c != nil && c.DeletionTimestamp != nil {
 		in.matched, in.removing = nil, registration.Removes(c, in.config.ClusterOnDelete)
 	}
-	if in.byName, err = found(h.Clusters.Cache().Get(r.Namespace, clusterName(r, in.token))); err != nil {
+	if in.byName, err = kube.Optional(h.Clusters.Cache().Get(r.Namespace, clusterName(r, in.token))); err != nil {
 		return fmt.Errorf("reading cluster: %w", err)
 	}
 	in.placed = map[types.UID]bool{}
@@ -126,7 +118,7 @@ func (h *handler) observeClusters(in *input) error {
 		if c == nil || c.Status.Namespace == "" {
 			continue
 		}
-		ns, err := found(h.Namespaces.Cache().Get(c.Status.Namespace))
+		ns, err := kube.Optional(h.Namespaces.Cache().Get(c.Status.Namespace))
 		if err != nil {
 			return fmt.Errorf("reading namespace %s: %w", c.Status.Namespace, err)
 		}
@@ -150,7 +142,7 @@ func (h *handler) matched(r *fleet.ClusterRegistration, known []*fleet.Cluster) 
 	if len(content.IsPathSegmentName(name)) > 0 {
 		return nil, nil // somebody wrote it into the status: no Cluster has such a name, and none can be asked for
 	}
-	c, err := found(h.Clusters.Get(r.Namespace, name, metav1.GetOptions{}))
+	c, err := kube.Optional(h.Clusters.Get(r.Namespace, name, metav1.GetOptions{}))
 	if err != nil {
 		return nil, fmt.Errorf("reading cluster %s: %w", name, err)
 	}

@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/names"
 )
 
@@ -128,7 +129,7 @@ func TestAClusterThatTheCacheMissesIsReadLive(t *testing.T) {
 	_, err := h.clusters.Create(cluster())
 	require.NoError(t, err)
 	h.writes()
-	cached, err := found(h.clusters.Cache().Get(workspace, edge))
+	cached, err := kube.Optional(h.clusters.Cache().Get(workspace, edge))
 	require.NoError(t, err)
 	require.Nil(t, cached)
 

@@ -1,12 +1,16 @@
 package clusterregistration
 
 import (
+	"time"
+
 	"github.com/rancher/wrangler/v3/pkg/relatedresource"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/names"
 )
 
@@ -37,12 +41,12 @@ func (h *handler) requestsOfPart(_, _ string, obj runtime.Object) ([]relatedreso
 func (h *handler) requestsOfCluster(namespace, _ string, obj runtime.Object) ([]relatedresource.Key, error) {
 	cluster, ok := obj.(*fleet.Cluster)
 	if !ok {
-		return keysOf(h.Registrations.Cache().GetByIndex(homelessRequests, namespace))
+		return kube.Keys(h.Registrations.Cache().GetByIndex(homelessRequests, namespace))
 	}
 	if cluster.Spec.ClientID == "" {
 		return nil, nil
 	}
-	return keysOf(h.Registrations.Cache().GetByIndex(requestsByClient, clientKey(namespace, cluster.Spec.ClientID)))
+	return kube.Keys(h.Registrations.Cache().GetByIndex(requestsByClient, clientKey(namespace, cluster.Spec.ClientID)))
 }
 
 // requestsOfDenial finds the requests that a denial kept out which is gone, or was taken back.
@@ -53,7 +57,7 @@ func (h *handler) requestsOfDenial(_, _ string, obj runtime.Object) ([]relatedre
 	if !ok || !denied(r) && grantedReason(r) != reasonDenied {
 		return nil, nil
 	}
-	return keysOf(h.Registrations.Cache().GetByIndex(heldByDenial, identityKey(r)))
+	return kube.Keys(h.Registrations.Cache().GetByIndex(heldByDenial, identityKey(r)))
 }
 
 // requestsOfNamespace finds the requests of the Cluster that a namespace was made for.
@@ -72,7 +76,7 @@ func (h *handler) requestsOfNamespace(_, _ string, obj runtime.Object) ([]relate
 // requestsOfToken finds the requests that a token may answer: those that name it, and for a token that the hub made those
 // of its Cluster, since an agent of before tokens had names leaves the name out.
 func (h *handler) requestsOfToken(namespace, name string, obj runtime.Object) ([]relatedresource.Key, error) {
-	keys, err := keysOf(h.Registrations.Cache().GetByIndex(requestsByToken, namespace+"/"+name))
+	keys, err := kube.Keys(h.Registrations.Cache().GetByIndex(requestsByToken, namespace+"/"+name))
 	token, ok := obj.(*fleet.ClusterRegistrationToken)
 	if err != nil || !ok {
 		return keys, err
@@ -87,17 +91,149 @@ func (h *handler) requestsOfToken(namespace, name string, obj runtime.Object) ([
 }
 
 func (h *handler) requestsOf(workspace, cluster string) ([]relatedresource.Key, error) {
-	c, err := found(h.Clusters.Cache().Get(workspace, cluster))
+	c, err := kube.Optional(h.Clusters.Cache().Get(workspace, cluster))
 	if err != nil || c == nil {
 		return nil, err
 	}
 	return h.requestsOfCluster(workspace, cluster, c)
 }
 
-func keysOf(requests []*fleet.ClusterRegistration, err error) ([]relatedresource.Key, error) {
-	keys := make([]relatedresource.Key, 0, len(requests))
-	for _, r := range requests {
-		keys = append(keys, relatedresource.NewKey(r.Namespace, r.Name))
+// Indexes, each over one exact key: no handler lists a whole workspace.
+const (
+	clustersByClient = "fleet.registration.clusters-by-client"
+	requestsByClient = "fleet.registration.requests-by-client"
+	requestsByToken  = "fleet.registration.requests-by-token"
+	homelessRequests = "fleet.registration.homeless-requests"
+	// grantsByClient are the granted ones of requestsByClient: whoever may ask can ask as often as he likes.
+	grantsByClient = "fleet.registration.grants-by-client"
+	// openRequests are those that the configuration may change something for, all under one key.
+	openRequests   = "fleet.registration.open-requests"
+	deniedRequests = "fleet.registration.denied-requests"
+	// heldByDenial are requests that another one's denial keeps out, by who asks.
+	heldByDenial = "fleet.registration.held-by-denial"
+	// keptByToken are requests that lead to nothing, by the token that they name: see enforceLimit.
+	keptByToken = "fleet.registration.kept-by-token"
+	// newRequests are those that have no answer yet, all under one key.
+	newRequests      = "fleet.registration.new-requests"
+	secretsByRequest = "fleet.registration.secrets-by-request"
+)
+
+var registrationKind = fleet.SchemeGroupVersion.WithKind("ClusterRegistration")
+
+// tokenKind is the kind of the owner of an import account.
+const tokenKind = "ClusterRegistrationToken"
+
+func clientKey(namespace, clientID string) string { return namespace + "/" + clientID }
+
+func addIndexers(deps Deps) {
+	addRequestIndexers(deps)
+	addDenialIndexers(deps)
+	addLimitIndexer(deps)
+	deps.Clusters.Cache().AddIndexer(clustersByClient, func(c *fleet.Cluster) ([]string, error) {
+		if c.Spec.ClientID == "" {
+			return nil, nil
+		}
+		return []string{clientKey(c.Namespace, c.Spec.ClientID)}, nil
+	})
+	deps.Secrets.Cache().AddIndexer(secretsByRequest, func(s *corev1.Secret) ([]string, error) {
+		if s.Type != names.CredentialSecretType {
+			return nil, nil
+		}
+		owner, ok := names.ParseOwnerRef(s.Annotations[names.OwnerAnnotation])
+		if !ok {
+			return nil, nil
+		}
+		return []string{owner.Namespace + "/" + owner.Name}, nil
+	})
+}
+
+func addRequestIndexers(deps Deps) {
+	deps.Registrations.Cache().AddIndexer(requestsByClient, func(r *fleet.ClusterRegistration) ([]string, error) {
+		return []string{clientKey(r.Namespace, r.Spec.ClientID)}, nil
+	})
+	deps.Registrations.Cache().AddIndexer(requestsByToken, func(r *fleet.ClusterRegistration) ([]string, error) {
+		token := r.Labels[names.RegistrationTokenLabel]
+		if token == "" || isSettled(r) {
+			return nil, nil
+		}
+		return []string{r.Namespace + "/" + token}, nil
+	})
+	deps.Registrations.Cache().AddIndexer(grantsByClient, func(r *fleet.ClusterRegistration) ([]string, error) {
+		if !r.Status.Granted {
+			return nil, nil
+		}
+		return []string{clientKey(r.Namespace, r.Spec.ClientID)}, nil
+	})
+	deps.Registrations.Cache().AddIndexer(openRequests, func(r *fleet.ClusterRegistration) ([]string, error) {
+		if isSettled(r) {
+			return nil, nil
+		}
+		return []string{openRequests}, nil
+	})
+	deps.Registrations.Cache().AddIndexer(newRequests, func(r *fleet.ClusterRegistration) ([]string, error) {
+		if r.Status.Granted || answered(r) || r.DeletionTimestamp != nil {
+			return nil, nil
+		}
+		return []string{newRequests}, nil
+	})
+	deps.Registrations.Cache().AddIndexer(keptByToken, func(r *fleet.ClusterRegistration) ([]string, error) {
+		if !isKept(r) || r.DeletionTimestamp != nil {
+			return nil, nil
+		}
+		return []string{keptKey(r, grantedReason(r) != reasonTokenUnknown)}, nil
+	})
+	deps.Registrations.Cache().AddIndexer(homelessRequests, func(r *fleet.ClusterRegistration) ([]string, error) {
+		if reason := grantedReason(r); reason != reasonNameTaken && reason != reasonWaitDeletion {
+			return nil, nil
+		}
+		return []string{r.Namespace}, nil
+	})
+}
+
+func addDenialIndexers(deps Deps) {
+	deps.Registrations.Cache().AddIndexer(deniedRequests, func(r *fleet.ClusterRegistration) ([]string, error) {
+		if !denied(r) {
+			return nil, nil
+		}
+		return []string{identityKey(r)}, nil
+	})
+	deps.Registrations.Cache().AddIndexer(heldByDenial, func(r *fleet.ClusterRegistration) ([]string, error) {
+		if grantedReason(r) != reasonIdentityDenied {
+			return nil, nil
+		}
+		return []string{identityKey(r)}, nil
+	})
+}
+
+// isSettled says that a request is granted and its credential in use.
+func isSettled(r *fleet.ClusterRegistration) bool {
+	return r.Status.Granted && conditions.IsTrue(r.Status.Conditions, fleet.RegistrationConditionCredentialUsed)
+}
+
+// grantedReason is why a request is not granted, empty where it is, or where nothing is said yet.
+func grantedReason(r *fleet.ClusterRegistration) string {
+	c := conditions.GetCondition(r.Status.Conditions, fleet.RegistrationConditionGranted)
+	if c == nil || r.Status.Granted {
+		return ""
 	}
-	return keys, err
+	return c.Reason
+}
+
+// lately is how old a request may be to count as one whose agent waits at this moment. What nobody could answer for longer
+// waits for something else than the hub's time.
+const lately = time.Minute
+
+// waiting is how many requests came lately and have no answer yet.
+func (h *handler) waiting() int {
+	requests, err := h.Registrations.Cache().GetByIndex(newRequests, newRequests)
+	if err != nil {
+		return 0 // the index is there since Register
+	}
+	now, count := h.Clock.Now(), 0
+	for _, r := range requests {
+		if now.Sub(r.CreationTimestamp.Time) < lately {
+			count++
+		}
+	}
+	return count
 }

@@ -2,6 +2,7 @@ package clusterregistration
 
 import (
 	"testing"
+	"time"
 
 	"github.com/rancher/wrangler/v3/pkg/relatedresource"
 	"github.com/stretchr/testify/assert"
@@ -68,4 +69,18 @@ func TestEveryChangeFindsTheRequestsThatItMayAnswer(t *testing.T) {
 		}
 		assert.ElementsMatch(t, test.want, got, name)
 	}
+}
+
+func TestOnlyAgentsThatAskedLatelyAndHaveNoAnswerWait(t *testing.T) {
+	h := newHub(t)
+	asked := func(ago time.Duration) change[*fleet.ClusterRegistration] { return created(now.Add(-ago)) }
+	h.registrations.Add(
+		request(named("request-1"), asked(0)),
+		request(named("request-2"), asked(lately-time.Second)),
+		request(named("request-3"), asked(lately)),
+		request(named("request-4"), asked(0), granted),
+		request(named("request-5"), asked(0), refusedFor(reasonNameTaken, now)),
+		request(named("request-6"), asked(0), func(r *fleet.ClusterRegistration) { r.DeletionTimestamp = &metav1.Time{Time: now} }),
+	)
+	assert.Equal(t, 2, h.waiting())
 }

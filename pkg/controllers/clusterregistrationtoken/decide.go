@@ -49,20 +49,20 @@ type input struct {
 	minted string
 }
 
-// ending says why a token's life is over.
-type ending string
+// deleteReason says why a token's life is over.
+type deleteReason string
 
 const (
-	alive      ending = ""
-	expired    ending = "its spec.ttl is over"
-	withoutTTL ending = "it has no spec.ttl, and this hub requires one (chart value controller.registrationTokenTTL.required)"
-	beingLeft  ending = "it is being deleted"
+	alive       deleteReason = ""
+	expired     deleteReason = "its spec.ttl is over"
+	withoutTTL  deleteReason = "it has no spec.ttl, and this hub requires one (chart value controller.registrationTokenTTL.required)"
+	terminating deleteReason = "it is being deleted"
 )
 
 // decision is what should be.
 type decision struct {
-	// ending, if not alive, says that everything goes. All else but ready is then empty.
-	ending ending
+	// deleteReason, if not alive, says that everything goes. All else but ready is then empty.
+	deleteReason deleteReason
 	// objects are the account and its permissions, nil where they must not be touched.
 	objects []runtime.Object
 	// needsAccount says that nothing can go on before the account is seen.
@@ -87,13 +87,13 @@ type ready struct {
 }
 
 func decide(in input) decision {
-	if why := endingOf(in); why != alive {
-		return decision{ending: why, ready: ready{reason: reasonLeaving, message: leavingMessage(in.token)}}
+	if why := deleteReasonOf(in); why != alive {
+		return decision{deleteReason: why, ready: ready{reason: reasonLeaving, message: leavingMessage(in.token)}}
 	}
 	d := decision{objects: objects(in), expires: statusTime(in.token)}
 	if message := accountConflict(in); message != "" {
 		// The set would take the account over, and this token's users would act as the other's.
-		d.objects, d.ready, d.recheck = nil, ready{reason: reasonAccountConflict, message: message}, untilEnd(in)
+		d.objects, d.ready, d.recheck = nil, ready{reason: reasonAccountConflict, message: message}, untilExpiry(in)
 		return d
 	}
 	if isLeftover(in.values, in.token) {
@@ -101,18 +101,18 @@ func decide(in input) decision {
 	}
 	if message := conflict(in); message != "" {
 		d.ready = ready{reason: reasonConflict, message: message}
-		d.recheck = untilEnd(in)
+		d.recheck = untilExpiry(in)
 		return d
 	}
-	if _, ends := endOf(in.token); ends {
-		return decideEnding(in, d)
+	if _, ends := expiryOf(in.token); ends {
+		return decideWithTTL(in, d)
 	}
-	return decideEndless(in, d)
+	return decideWithoutTTL(in, d)
 }
 
-// endOf is the end of a token's life. It is counted from the token's creation, not from any moment at which somebody
+// expiryOf is the end of a token's life. It is counted from the token's creation, not from any moment at which somebody
 // looked. No TTL, or one that is not positive, means no end.
-func endOf(token *fleet.ClusterRegistrationToken) (end time.Time, ends bool) {
+func expiryOf(token *fleet.ClusterRegistrationToken) (end time.Time, ends bool) {
 	if token.Spec.TTL == nil || token.Spec.TTL.Duration <= 0 {
 		return time.Time{}, false
 	}
@@ -121,26 +121,26 @@ func endOf(token *fleet.ClusterRegistrationToken) (end time.Time, ends bool) {
 
 // statusTime is the end as the API keeps it, in whole seconds: with more it would differ at each look.
 func statusTime(token *fleet.ClusterRegistrationToken) *metav1.Time {
-	end, ends := endOf(token)
+	end, ends := expiryOf(token)
 	if !ends {
 		return nil
 	}
 	return &metav1.Time{Time: end.Truncate(time.Second)}
 }
 
-func untilEnd(in input) time.Duration {
-	end, ends := endOf(in.token)
+func untilExpiry(in input) time.Duration {
+	end, ends := expiryOf(in.token)
 	if !ends {
 		return 0
 	}
 	return end.Sub(in.now)
 }
 
-func endingOf(in input) ending {
-	end, ends := endOf(in.token)
+func deleteReasonOf(in input) deleteReason {
+	end, ends := expiryOf(in.token)
 	switch {
 	case in.token.DeletionTimestamp != nil:
-		return beingLeft
+		return terminating
 	case !ends && in.ttlRequired:
 		return withoutTTL
 	case ends && !in.now.Before(end):
@@ -156,30 +156,30 @@ func leavingMessage(token *fleet.ClusterRegistrationToken) string {
 	return fmt.Sprintf("The account and its permissions are removed; the object stays until its finalizers are: %s", strings.Join(token.Finalizers, ", "))
 }
 
-// decideEnding is for a token with an end: its JWT comes from a token request, and ends with it.
-func decideEnding(in input, d decision) decision {
+// decideWithTTL is for a token with an end: its JWT comes from a token request, and ends with it.
+func decideWithTTL(in input, d decision) decision {
 	d.dropEndless = in.endless
 	jwt, due := in.minted, renewal(in, in.minted)
 	if jwt == "" {
 		jwt, due = stored(in)
 		if jwt == "" || !due.IsZero() && !in.now.Before(due) {
-			d.mint = untilEnd(in)
+			d.mint = untilExpiry(in)
 			if jwt != "" {
 				d.secretName = in.token.Name // still good while it is renewed
 			}
 			return d
 		}
 	}
-	d.recheck = untilEnd(in)
+	d.recheck = untilExpiry(in)
 	if !due.IsZero() {
 		d.recheck = min(d.recheck, due.Sub(in.now))
 	}
 	return withValues(in, d, jwt, !due.IsZero())
 }
 
-// decideEndless is for a token without an end. A token request always has one, so the JWT comes from a Secret that the
+// decideWithoutTTL is for a token without an end. A token request always has one, so the JWT comes from a Secret that the
 // API server's controller fills in; until then there is nothing to do but wait for that.
-func decideEndless(in input, d decision) decision {
+func decideWithoutTTL(in input, d decision) decision {
 	name := names.AccountToken(accountName(in.token))
 	switch {
 	case in.account == nil:

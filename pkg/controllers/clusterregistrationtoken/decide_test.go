@@ -63,20 +63,20 @@ func TestTokenGivesRegisteringAndNothingElse(t *testing.T) {
 func TestEndIsCountedFromCreation(t *testing.T) {
 	const longest = 2562047 * time.Hour
 	for name, test := range map[string]struct {
-		ttl      time.Duration
-		required bool
-		after    time.Duration
-		ending   ending
-		recheck  time.Duration
+		ttl          time.Duration
+		required     bool
+		after        time.Duration
+		deleteReason deleteReason
+		recheck      time.Duration
 	}{
 		"fresh":                      {ttl: 12 * time.Hour, after: time.Minute, recheck: 12*time.Hour - time.Minute},
 		"a moment before its end":    {ttl: time.Hour, after: time.Hour - time.Nanosecond, recheck: time.Nanosecond},
-		"at its end":                 {ttl: time.Hour, after: time.Hour, ending: expired},
-		"long after, hub was down":   {ttl: 5 * time.Second, after: 48 * time.Hour, ending: expired},
+		"at its end":                 {ttl: time.Hour, after: time.Hour, deleteReason: expired},
+		"long after, hub was down":   {ttl: 5 * time.Second, after: 48 * time.Hour, deleteReason: expired},
 		"no ttl":                     {after: 10000 * time.Hour},
 		"negative ttl is no ttl":     {ttl: -time.Hour, after: time.Hour},
-		"no ttl but required":        {required: true, ending: withoutTTL},
-		"negative ttl but required":  {ttl: -1, required: true, ending: withoutTTL},
+		"no ttl but required":        {required: true, deleteReason: withoutTTL},
+		"negative ttl but required":  {ttl: -1, required: true, deleteReason: withoutTTL},
 		"ttl where one is required":  {ttl: time.Hour, required: true, recheck: time.Hour},
 		"the longest does not wrap":  {ttl: longest, recheck: longest},
 		"clock behind the creation":  {ttl: time.Hour, after: -time.Hour, recheck: 2 * time.Hour},
@@ -88,9 +88,9 @@ func TestEndIsCountedFromCreation(t *testing.T) {
 			in = withAccount(in, "1")
 			in.minted = jwt(in.account.Name, in.account.UID, in.now, in.now.Add(longest))
 			d := decide(in)
-			assert.Equal(t, test.ending, d.ending)
+			assert.Equal(t, test.deleteReason, d.deleteReason)
 			assert.Equal(t, test.recheck, d.recheck)
-			if test.ending != alive {
+			if test.deleteReason != alive {
 				assert.Empty(t, d.objects)
 				assert.Nil(t, d.values)
 			}
@@ -102,9 +102,9 @@ func TestZeroTTLIsNone(t *testing.T) {
 	zero := token("t", 0)
 	zero.Spec.TTL = &metav1.Duration{}
 	in := inputFor(zero)
-	assert.Equal(t, alive, decide(in).ending)
+	assert.Equal(t, alive, decide(in).deleteReason)
 	in.ttlRequired = true
-	assert.Equal(t, withoutTTL, decide(in).ending)
+	assert.Equal(t, withoutTTL, decide(in).deleteReason)
 }
 
 func TestStatusExpiresInWholeSeconds(t *testing.T) {
@@ -175,7 +175,7 @@ func TestClocksThatDifferALittleMakeNoTokenShort(t *testing.T) {
 	in.minted = jwt(in.account.Name, in.account.UID, in.now, start.Add(time.Hour-30*time.Second))
 	d := decide(in)
 	assert.Empty(t, d.ready.message)
-	assert.Equal(t, untilEnd(in), d.recheck)
+	assert.Equal(t, untilExpiry(in), d.recheck)
 }
 
 func TestShortTokenIsRenewedAndSaid(t *testing.T) {

@@ -22,7 +22,7 @@ import (
 	"github.com/rancher/fleet/pkg/config"
 	"github.com/rancher/fleet/pkg/controllers/controllertest"
 	"github.com/rancher/fleet/pkg/desired"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/satoken"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -129,21 +129,21 @@ func (w *world) configure(t *testing.T, document string) {
 	require.NoError(t, err)
 }
 
-func (w *world) mintFor(_ context.Context, namespace, account string, life time.Duration) (kube.Minted, error) {
+func (w *world) mintFor(_ context.Context, namespace, account string, life time.Duration) (satoken.Minted, error) {
 	if w.fail != nil {
-		return kube.Minted{}, w.fail
+		return satoken.Minted{}, w.fail
 	}
 	sa := w.accounts.Live(namespace, account)
 	if sa == nil {
-		return kube.Minted{}, errors.New("no such account")
+		return satoken.Minted{}, errors.New("no such account")
 	}
 	w.minted++
-	life = max(life, kube.MinLifetime)
+	life = max(life, satoken.MinLifetime)
 	if w.limit > 0 {
 		life = min(life, w.limit)
 	}
 	now := w.clock.Now()
-	return kube.Minted{Token: jwt(account, sa.UID, now, now.Add(life)), Expires: now.Add(life)}, nil
+	return satoken.Minted{Token: jwt(account, sa.UID, now, now.Add(life)), Expires: now.Add(life)}, nil
 }
 
 // pass runs the handler for a token as the cache has it.

@@ -41,7 +41,7 @@ func renewal(in input, jwt string) time.Time {
 	if err != nil || claims.Expires.IsZero() {
 		return time.Time{}
 	}
-	end, _ := endOf(in.token)
+	end, _ := expiryOf(in.token)
 	if !claims.Expires.Before(end.Add(-tolerance)) {
 		return time.Time{}
 	}

@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientfactory"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -160,7 +160,7 @@ func valuesSecret(in input, jwt string) (*corev1.Secret, error) {
 		want.Labels = map[string]string{}
 	}
 	want.Labels[names.ManagedLabel] = "true"
-	kube.DropObjectSet(want)
+	clientfactory.DropObjectSet(want)
 	if want.Data == nil {
 		want.Data = map[string][]byte{}
 	}

@@ -17,6 +17,8 @@ import (
 	"github.com/rancher/fleet/pkg/config"
 	fleetv1 "github.com/rancher/fleet/pkg/generated/controllers/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
+	"github.com/rancher/fleet/pkg/kube/process"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -40,7 +42,7 @@ type Deps struct {
 	Names         names.Namespaces
 	Clock         clock.PassiveClock
 	// Presence is the hub's own touch with its API server; nil never ends.
-	Presence *kube.Presence
+	Presence *process.APIMonitor
 }
 
 type handler struct {
@@ -208,7 +210,7 @@ func (h *handler) gather(e *evidence) error {
 		return fmt.Errorf("listing registrations: %w", err)
 	}
 	e.requests = requests
-	e.lives = kube.LivesOf(e.cluster, e.kubeconfig, h.Config.Get().APIServerCA, e.now)
+	e.lives = clientconfig.ClusterLifetimes(e.cluster, e.kubeconfig, h.Config.Get().APIServerCA, e.now)
 	e.accounts = map[string]string{}
 	for _, r := range requests {
 		account, err := h.Accounts.Cache().Get(h.Names.Agents, names.Account(r.Name, string(r.UID)))

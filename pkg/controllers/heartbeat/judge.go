@@ -8,6 +8,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/expiry"
 	"github.com/rancher/fleet/pkg/registration"
 )
 
@@ -27,7 +28,7 @@ type evidence struct {
 	kubeconfig *corev1.Secret
 	basis      string
 	// lives is what ends beside the agent's credential.
-	lives registration.Lives
+	lives expiry.ClusterLifetimes
 	// legacy says that the agent has no Lease and checks in by its status.
 	legacy bool
 }

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/expiry"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -65,7 +66,7 @@ func (h *handler) leasesOfSecret(namespace, name string, _ runtime.Object) ([]re
 }
 
 // lifeOf is how long the agent's credential is good.
-func lifeOf(record *fleet.CredentialRecord) (life registration.Life) {
+func lifeOf(record *fleet.CredentialRecord) (life expiry.Lifetime) {
 	if record.Expires == nil {
 		return life
 	}

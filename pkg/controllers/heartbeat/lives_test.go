@@ -15,7 +15,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/names"
 )
 
@@ -24,7 +24,7 @@ func kubeconfigFor(t *testing.T, from time.Time, life time.Duration) *corev1.Sec
 	t.Helper()
 	claims := fmt.Sprintf(`{"sub":"a","iat":%d,"exp":%d}`, from.Unix(), from.Add(life).Unix())
 	token := "e30." + base64.RawURLEncoding.EncodeToString([]byte(claims)) + ".c2ln"
-	kubeconfig, err := kube.BuildKubeconfig("https://edge.example.com", nil, token, "default")
+	kubeconfig, err := clientconfig.BuildKubeconfig("https://edge.example.com", nil, token, "default")
 	require.NoError(t, err)
 	return &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{Namespace: workspace, Name: "kubeconfig"},

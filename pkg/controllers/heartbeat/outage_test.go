@@ -14,7 +14,7 @@ import (
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/config"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/process"
 	"github.com/rancher/fleet/pkg/names"
 )
 
@@ -24,25 +24,25 @@ func TestTimeThatTheHubDoesNotKnowDoesNotCount(t *testing.T) {
 	never := time.Time{}
 	for name, test := range map[string]struct {
 		seen  time.Time
-		touch kube.Touch
+		touch process.Connectivity
 		now   time.Time
 		want  contact
 		ends  time.Time
 	}{
-		"seen a moment ago":                      {minute(1), kube.Touch{Since: began}, minute(2), connected, minute(4)},
-		"not seen for a grace":                   {minute(1), kube.Touch{Since: began}, minute(4), silent, minute(4)},
-		"seen a moment ago, then out of touch":   {minute(1), kube.Touch{Since: began, Lost: true}, minute(2), connected, minute(4)},
-		"out of touch for longer than a grace":   {minute(1), kube.Touch{Since: began, Lost: true}, minute(30), unknown, minute(4)},
-		"back in touch":                          {minute(1), kube.Touch{Since: minute(30)}, minute(30), unknown, minute(33)},
-		"back in touch, a fresh grace not over":  {minute(1), kube.Touch{Since: minute(30)}, minute(32.9), unknown, minute(33)},
-		"back in touch for a grace, still none":  {minute(1), kube.Touch{Since: minute(30)}, minute(33), silent, minute(33)},
-		"back in touch, and seen":                {minute(31), kube.Touch{Since: minute(30)}, minute(32), connected, minute(34)},
-		"never seen":                             {never, kube.Touch{Since: began}, minute(3), silent, minute(3)},
-		"never seen, out of touch":               {never, kube.Touch{Since: began, Lost: true}, minute(30), unknown, minute(3)},
-		"never seen, back in touch":              {never, kube.Touch{Since: minute(30)}, minute(32), unknown, minute(33)},
-		"never seen, back in touch for a grace":  {never, kube.Touch{Since: minute(30)}, minute(33), silent, minute(33)},
-		"in touch since before the first look":   {never, kube.Touch{Since: minute(-60)}, minute(2), unknown, minute(3)},
-		"a touch that never ends and has no end": {minute(1), kube.Touch{}, minute(4), silent, minute(4)},
+		"seen a moment ago":                      {minute(1), process.Connectivity{Since: began}, minute(2), connected, minute(4)},
+		"not seen for a grace":                   {minute(1), process.Connectivity{Since: began}, minute(4), silent, minute(4)},
+		"seen a moment ago, then out of touch":   {minute(1), process.Connectivity{Since: began, Lost: true}, minute(2), connected, minute(4)},
+		"out of touch for longer than a grace":   {minute(1), process.Connectivity{Since: began, Lost: true}, minute(30), unknown, minute(4)},
+		"back in touch":                          {minute(1), process.Connectivity{Since: minute(30)}, minute(30), unknown, minute(33)},
+		"back in touch, a fresh grace not over":  {minute(1), process.Connectivity{Since: minute(30)}, minute(32.9), unknown, minute(33)},
+		"back in touch for a grace, still none":  {minute(1), process.Connectivity{Since: minute(30)}, minute(33), silent, minute(33)},
+		"back in touch, and seen":                {minute(31), process.Connectivity{Since: minute(30)}, minute(32), connected, minute(34)},
+		"never seen":                             {never, process.Connectivity{Since: began}, minute(3), silent, minute(3)},
+		"never seen, out of touch":               {never, process.Connectivity{Since: began, Lost: true}, minute(30), unknown, minute(3)},
+		"never seen, back in touch":              {never, process.Connectivity{Since: minute(30)}, minute(32), unknown, minute(33)},
+		"never seen, back in touch for a grace":  {never, process.Connectivity{Since: minute(30)}, minute(33), silent, minute(33)},
+		"in touch since before the first look":   {never, process.Connectivity{Since: minute(-60)}, minute(2), unknown, minute(3)},
+		"a touch that never ends and has no end": {minute(1), process.Connectivity{}, minute(4), silent, minute(4)},
 	} {
 		p := pulse{seen: test.seen, since: began, touch: test.touch}
 		assert.Equal(t, test.want, p.contact(test.now, grace), name)
@@ -63,7 +63,7 @@ func newAway(t *testing.T) *away {
 	a := &away{clock: clocktesting.NewFakeClock(began), asked: make(chan struct{})}
 	a.hub, _ = joined(t)
 	a.Clock = a.clock
-	a.Presence = kube.NewPresence(a.clock, func() time.Duration { return Pace(a.Config.Get()) }, func(context.Context) error {
+	a.Presence = process.NewAPIMonitor(a.clock, func() time.Duration { return Pace(a.Config.Get()) }, func(context.Context) error {
 		defer func() { a.asked <- struct{}{} }()
 		return a.down
 	})

@@ -10,6 +10,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/satoken"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -64,11 +65,11 @@ func (h *handler) remember(r *fleet.ClusterRegistration, record fleet.Credential
 
 func (h *handler) renew(e evidence, v verdict) error {
 	account := names.Account(v.use.request.Name, string(v.use.request.UID))
-	minted, err := kube.Issuer{Clients: h.Clients, Secrets: h.Secrets}.Issue(h.ctx, kube.CredentialOrder{
+	minted, err := satoken.Issuer{Clients: h.Clients, Secrets: h.Secrets}.Issue(h.ctx, satoken.Request{
 		Namespace: h.Names.Agents, Account: account, Owner: ownerOf(v.use.request), Now: e.now,
 		Life: registration.Lifetime(e.cluster, h.Config.Get()), AtLeast: registration.LeastLife(e.cluster, h.Config.Get()),
 	})
-	if errors.Is(err, kube.ErrTokenPending) {
+	if errors.Is(err, satoken.ErrTokenPending) {
 		return nil // the next heartbeat comes back to it
 	}
 	if err != nil {

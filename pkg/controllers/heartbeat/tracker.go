@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/process"
 )
 
 // contact is what is known of an agent's connection.
@@ -29,7 +29,7 @@ type pulse struct {
 	// turns are who beat last, one after the other. What is shared of it is never changed.
 	turns []turn
 	// touch is the hub's own, without which it sees nothing.
-	touch kube.Touch
+	touch process.Connectivity
 	// round grows with each request for a new judgement.
 	round int
 }
@@ -74,7 +74,7 @@ type entry struct {
 // tracker remembers pulses by the cluster's namespace.
 type tracker struct {
 	started  time.Time
-	presence *kube.Presence
+	presence *process.APIMonitor
 
 	mu      sync.Mutex
 	entries map[string]*entry
@@ -83,7 +83,7 @@ type tracker struct {
 	suspected map[string]bool
 }
 
-func newTracker(now time.Time, presence *kube.Presence) *tracker {
+func newTracker(now time.Time, presence *process.APIMonitor) *tracker {
 	return &tracker{
 		started: now, presence: presence, entries: map[string]*entry{}, turns: map[string][]turn{}, suspected: map[string]bool{},
 	}

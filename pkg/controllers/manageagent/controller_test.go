@@ -22,6 +22,7 @@ import (
 	"github.com/rancher/fleet/pkg/config"
 	"github.com/rancher/fleet/pkg/controllers/controllertest"
 	"github.com/rancher/fleet/pkg/desired"
+	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/names"
 )
 
@@ -76,7 +77,7 @@ func newHub(t *testing.T, cfg string) *hub {
 	require.NoError(t, err)
 	h.handler = &handler{
 		Deps:    Deps{Clusters: h.clusters, Bundles: h.written, Config: source, Settings: settings, Clock: h.clock, Agents: agentbundle.NewLedger()},
-		bundles: h, ctx: context.Background(), recent: newRecent(),
+		bundles: h, ctx: context.Background(), recent: kube.NewRecentOf[*writtenMark](maxUnseen, lagLimit),
 	}
 	h.waves = newTable(h.handler)
 	h.addIndexer()

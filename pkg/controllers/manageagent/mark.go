@@ -91,3 +91,27 @@ func optionsDigest(spec fleet.ClusterSpec) string {
 	sum := sha256.Sum256(data)
 	return hex.EncodeToString(sum[:])[:16]
 }
+
+// maxUnseen and lagLimit limit how many written marks are remembered, and for how long.
+const maxUnseen, lagLimit = 4096, time.Minute
+
+// writtenMark is a mark that the Bundle cache may not have yet, keyed by its Cluster.
+type writtenMark struct {
+	*fleet.Cluster
+	mark mark
+	at   time.Time
+}
+
+// latestMark prefers a mark that was just written to the cached one. Otherwise its agent would appear to be waiting still,
+// and the wave would exceed maxUnavailable.
+func (h *handler) latestMark(c *fleet.Cluster, cached mark) mark {
+	written, ok := h.recent.Find(c.Namespace, c.Name)
+	if !ok || written.UID != c.UID {
+		return cached
+	}
+	if cached.Generation == written.mark.Generation || cached.Written.After(written.mark.Written) {
+		h.recent.Seen(written)
+		return cached
+	}
+	return written.mark
+}

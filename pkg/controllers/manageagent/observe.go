@@ -1,7 +1,6 @@
 package manageagent
 
 import (
-	"fmt"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -29,17 +28,17 @@ type facts struct {
 	agent   agent
 }
 
-// observe puts together what the caches know.
-func (h *handler) observe(c *fleet.Cluster, options agentmanifest.Options, canaries labels.Selector, now time.Time) (facts, error) {
+// observeAgent puts together what the caches know.
+func (h *handler) observeAgent(c *fleet.Cluster, options agentmanifest.Options, canaries labels.Selector, now time.Time) (facts, error) {
 	f := facts{cluster: c, options: optionsDigest(c.Spec)}
 	found, err := h.Bundles.Cache().Get(c.Namespace, names.AgentBundle(c.Name))
 	switch {
 	case err == nil && !names.IsAgentBundle(found, c):
 		f.other = found
 	case err == nil:
-		f.bundle, f.mark = found, h.recent.newest(c, markOf(found), now)
+		f.bundle, f.mark = found, h.latestMark(c, markOf(found))
 	case !apierrors.IsNotFound(err):
-		return f, fmt.Errorf("agent bundle of cluster %s/%s: %w", c.Namespace, c.Name, err)
+		return f, err
 	}
 	f.agent = agentOf(f, agentmanifest.Generation(options), canaries, now)
 	return f, nil
@@ -49,7 +48,7 @@ func agentOf(f facts, desired string, canaries labels.Selector, now time.Time) a
 	c := f.cluster
 	a := agent{
 		key: key{c.Namespace, c.Name}, canary: canaries.Matches(labels.Set(c.Labels)),
-		reachable: standsBy(c) == "",
+		reachable: unavailableReason(c) == "",
 		desired:   desired, written: f.mark.Generation, running: c.Status.Agent.Generation,
 		waved: f.mark.Waved, writtenAt: f.mark.Written,
 	}
@@ -57,7 +56,7 @@ func agentOf(f facts, desired string, canaries labels.Selector, now time.Time) a
 		a.writtenAt = reachedAt(c, f.mark.Written, now)
 	}
 	if u := c.Status.Agent.Upgrade; u != nil && a.running != a.written {
-		a.takenBack = u.Reason == agentupgrade.TakenBack
+		a.rolledBack = u.Reason == agentupgrade.TakenBack
 	}
 	if a.canary && a.waved && a.running == a.written {
 		a.upgradedAt = upgradedAt(c, f.mark.Written, now)
@@ -81,9 +80,9 @@ func upgradedAt(c *fleet.Cluster, written, now time.Time) time.Time {
 	return since
 }
 
-// standsBy says why a Cluster takes no part in a wave: what is written for it does not reach its agent. It is empty where
+// unavailableReason says why a Cluster takes no part in a wave: what is written for it does not reach its agent. It is empty where
 // nothing keeps it.
-func standsBy(c *fleet.Cluster) string {
+func unavailableReason(c *fleet.Cluster) string {
 	_, held := registration.CloneOf(c.Annotations)
 	switch {
 	case c.Spec.Paused:
@@ -115,9 +114,9 @@ func reachedAt(c *fleet.Cluster, written, now time.Time) time.Time {
 	return since
 }
 
-// atOnce says that a bundle is written without waiting for its turn: where that restarts no agent, where there is none to
+// skipsWave says that a bundle is written without waiting for its turn: where that restarts no agent, where there is none to
 // restart, and where a person wants something else of this very cluster.
-func atOnce(f facts, imported string) bool {
+func skipsWave(f facts, imported string) bool {
 	a := f.agent
 	switch {
 	case f.bundle == nil, !a.waits(), a.desired == a.running:
@@ -148,7 +147,7 @@ func (h *handler) agents(now time.Time) []agent {
 		if err != nil {
 			continue
 		}
-		if f, err := h.observe(c, options, canaries, now); err == nil && f.other == nil {
+		if f, err := h.observeAgent(c, options, canaries, now); err == nil && f.other == nil {
 			out = append(out, f.agent)
 		}
 	}
@@ -174,4 +173,47 @@ func canariesOf(cfg config.Config) labels.Selector {
 		return labels.Nothing() // it was checked when it was read
 	}
 	return selector
+}
+
+const (
+	// throttleThreshold is how many requests without an answer are one: fewer are answered before a bundle is written.
+	throttleThreshold = 10
+	// throttleInterval is after what time a bundle that gave way is looked at again, and maxThrottle when it gives way no more,
+	// counted from the moment at which its cluster registered.
+	throttleInterval = 2 * time.Second
+	maxThrottle      = time.Minute
+	// unseenFor is how long a first bundle that was written is not written again though the cache does not show it: a cache
+	// is behind for seconds while many join. One that somebody deletes before it was seen comes back after this time.
+	unseenFor = 5 * time.Second
+)
+
+// cacheDelay is how long a first bundle is left alone that the cache may not show yet, 0 where it shows it, or nobody wrote one.
+func (h *handler) cacheDelay(f facts, now time.Time) time.Duration {
+	written, ok := h.recent.Find(f.cluster.Namespace, f.cluster.Name)
+	if f.bundle != nil || !ok || written.UID != f.cluster.UID {
+		return 0
+	}
+	return max(unseenFor-now.Sub(written.at), 0)
+}
+
+// throttleDelay is how long a first bundle waits for agents that have no answer yet, 0 where it is written now. A running agent
+// misses nothing until its first upgrade, but its bundle, deployment and statuses are half of what a join costs the hub.
+func (h *handler) throttleDelay(f facts, now time.Time) time.Duration {
+	if f.bundle != nil || h.Waiting == nil || now.Sub(registeredAt(f.cluster)) >= maxThrottle || h.Waiting() < throttleThreshold {
+		return 0
+	}
+	return throttleInterval
+}
+
+// registeredAt is when a cluster registered, the beginning of time where nobody says.
+func registeredAt(c *fleet.Cluster) time.Time {
+	registered := conditions.GetCondition(c.Status.Conditions, fleet.ClusterConditionRegistered)
+	if registered == nil {
+		return time.Time{}
+	}
+	at, err := time.Parse(time.RFC3339, registered.LastTransitionTime)
+	if err != nil {
+		return time.Time{}
+	}
+	return at
 }

@@ -84,7 +84,7 @@ func TestAnAgentThatChangesItsMindTellsTheOthersSeldom(t *testing.T) {
 	w := newWaves(t, 3)
 	w.load(newImage)
 	w.lookAll(3)
-	told := 0
+	messageFor := 0
 	turns := func(n int) {
 		for i := range n {
 			w.change(0, func(c *fleet.Cluster) { c.Status.Agent.Upgrade = nil })
@@ -94,15 +94,15 @@ func TestAnAgentThatChangesItsMindTellsTheOthersSeldom(t *testing.T) {
 			w.clusters.ForgetTimers()
 			w.look(0)
 			if _, ok := w.clusters.After(workspace, "c2"); ok {
-				told++
+				messageFor++
 			}
 		}
 	}
 	turns(20)
-	assert.Equal(t, 1, told)
+	assert.Equal(t, 1, messageFor)
 	w.clock.SetTime(now.Add(sayEvery))
 	turns(20)
-	assert.Equal(t, 2, told)
+	assert.Equal(t, 2, messageFor)
 }
 
 func TestAnAgentThatHangsIsSaidAndStopsTheRest(t *testing.T) {

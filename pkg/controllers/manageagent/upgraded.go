@@ -28,13 +28,11 @@ type verdict struct {
 	reason, message string
 	// again is when time alone brings another verdict, zero for never.
 	again time.Time
-	// changed says that somebody else had changed the bundle, and that it was put back.
-	changed bool
 }
 
-// judge says how the upgrade of an agent goes. waitsFor is empty unless the agent waits for its turn. That all is well is
+// upgradeCondition says how the upgrade of an agent goes. waitsFor is empty unless the agent waits for its turn. That all is well is
 // not said before anything else was: it would cost a write for each cluster that joins.
-func judge(f facts, waitsFor string, now time.Time) verdict {
+func upgradeCondition(f facts, waitsFor string, now time.Time) verdict {
 	a := f.agent
 	have := conditions.GetCondition(f.cluster.Status.Conditions, fleet.ClusterConditionAgentUpgraded)
 	switch u := f.cluster.Status.Agent.Upgrade; {
@@ -49,11 +47,11 @@ func judge(f facts, waitsFor string, now time.Time) verdict {
 	case u != nil && u.Reason != "" && a.reachable:
 		return verdict{status: metav1.ConditionFalse, reason: agentupgrade.Reason(u.Reason), message: agentupgrade.Message(u.Message)}
 	case a.running != a.written && !a.reachable && isUnderWay(have, f.cluster):
-		return verdict{status: metav1.ConditionUnknown, reason: reasonWaiting, message: standsBy(f.cluster)}
+		return verdict{status: metav1.ConditionUnknown, reason: reasonWaiting, message: unavailableReason(f.cluster)}
 	case a.running == a.written, !a.reachable:
 		return verdict{} // what it said last may be over
 	}
-	return judgeSilent(a, have, now)
+	return pendingUpgradeCondition(a, have, now)
 }
 
 // isUnderWay says that nothing but the way of an upgrade was said of an agent. That it hangs is explained where the Cluster is
@@ -66,8 +64,8 @@ func isUnderWay(have *genericcondition.GenericCondition, c *fleet.Cluster) bool 
 	return have.Reason == reasonUpgrading || have.Reason == reasonWaiting || have.Reason == reasonStalled && held
 }
 
-// judgeSilent is for an agent that runs something else than it was given, and does not say why.
-func judgeSilent(a agent, have *genericcondition.GenericCondition, now time.Time) verdict {
+// pendingUpgradeCondition is for an agent that runs something else than it was given, and does not say why.
+func pendingUpgradeCondition(a agent, have *genericcondition.GenericCondition, now time.Time) verdict {
 	v := verdict{
 		status: metav1.ConditionUnknown, reason: reasonUpgrading,
 		message: fmt.Sprintf("generation %s was given to the agent, which has not come back with it yet", a.written),

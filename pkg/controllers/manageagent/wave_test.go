@@ -40,7 +40,7 @@ func canary(a *agent)   { a.canary = true }
 func offline(a *agent)  { a.reachable = false }
 func failing(a *agent)  { a.failing = true }
 func atOwn(a *agent)    { a.waved = false }
-func takeBack(a *agent) { a.takenBack = true }
+func takeBack(a *agent) { a.rolledBack = true }
 
 func all(changes ...func(*agent)) func(*agent) {
 	return func(a *agent) {
@@ -107,7 +107,7 @@ func TestWhoseAgentIsUpgradedNow(t *testing.T) {
 			}
 		}
 		assert.Equal(t, test.now, got, name)
-		assert.Contains(t, w.told(workspace), test.says, name)
+		assert.Contains(t, w.messageFor(workspace), test.says, name)
 	}
 }
 
@@ -128,10 +128,10 @@ func TestAStoppedWaveNamesNoClusterOfAnotherWorkspace(t *testing.T) {
 		"by a canary":            {all(canary, takeBack), "a canary cluster"},
 	} {
 		w := planWave(fleetOf(3, by{0: all(given(time.Minute), test.changes)}), policy{intstr.FromInt32(1), 0}, now)
-		assert.Contains(t, w.told(workspace), "a00", name)
-		assert.Contains(t, w.told("other"), test.why, name)
-		assert.NotContains(t, w.told("other"), "a00", name)
-		assert.NotContains(t, w.told("other"), workspace, name)
+		assert.Contains(t, w.messageFor(workspace), "a00", name)
+		assert.Contains(t, w.messageFor("other"), test.why, name)
+		assert.NotContains(t, w.messageFor("other"), "a00", name)
+		assert.NotContains(t, w.messageFor("other"), workspace, name)
 	}
 }
 
@@ -143,7 +143,7 @@ func TestOneBadAgentStopsNoOtherWorkspace(t *testing.T) {
 		for upgraded := range 19 {
 			w := planWave(agents, policy{intstr.FromString("10%"), 0}, now)
 			require.Len(t, w.now, 1, name)
-			require.NotContains(t, w.told(workspace), "stopped", name)
+			require.NotContains(t, w.messageFor(workspace), "stopped", name)
 			for i := range agents {
 				if w.now[agents[i].key] {
 					done(time.Minute)(&agents[i])

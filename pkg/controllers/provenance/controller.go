@@ -13,6 +13,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -54,7 +55,7 @@ type Proof struct {
 
 // Register sets the proof up. Nothing is known before its Run.
 func Register(deps Deps) (*Proof, error) {
-	own, err := kube.ClientsNamed(deps.Config, userAgent)
+	own, err := clientconfig.NewClientset(deps.Config, userAgent)
 	if err != nil {
 		return nil, fmt.Errorf("proof of the origin of requests: %w", err)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
+	"github.com/rancher/fleet/pkg/safetext"
 )
 
 // maxAnswer bounds what of an answer is shown, in characters.
@@ -24,7 +25,7 @@ func decide(seen observation) registration.Provenance {
 	switch {
 	case seen.failure != nil:
 		return because(registration.ProvenanceNotProved, "The hub cannot ask the API server whether policy %s is in force: %s%s. It is tried again",
-			names.RegistrationPolicy, registration.Steady(seen.failure.Error(), maxAnswer), wayOut(seen.failure))
+			names.RegistrationPolicy, safetext.StableError(seen.failure.Error(), maxAnswer), wayOut(seen.failure))
 	case !seen.served:
 		return because(registration.ProvenanceNotServed, "The API server has no ValidatingAdmissionPolicy of version v1, which Kubernetes has from 1.30 on: update it")
 	case seen.missing != "":
@@ -33,7 +34,7 @@ func decide(seen observation) registration.Provenance {
 		return because(registration.ProvenanceNotInForce, "Policy %s is there, and let a request through that names another's token: install the chart fleet again, which undoes changes of policy and binding", names.RegistrationPolicy)
 	case !refusedByPolicy(seen.answer):
 		return because(registration.ProvenanceNotProved, "Policy %s could not be seen at work, as something else has refused the hub's probe: %s%s. It is tried again",
-			names.RegistrationPolicy, registration.Steady(seen.answer.Error(), maxAnswer), wayOut(seen.answer))
+			names.RegistrationPolicy, safetext.StableError(seen.answer.Error(), maxAnswer), wayOut(seen.answer))
 	}
 	return registration.Provenance{Reason: registration.ProvenanceInForce}
 }

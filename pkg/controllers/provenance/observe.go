@@ -13,7 +13,8 @@ import (
 	"k8s.io/client-go/rest"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
+	"github.com/rancher/fleet/pkg/kube/satoken"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -96,11 +97,11 @@ func (s *apiServer) missing(ctx context.Context) (string, error) {
 }
 
 func (s *apiServer) try(ctx context.Context) (answer, failure error) {
-	minted, err := kube.Mint(ctx, s.clients, s.names.Registration, names.ProbeAccount, kube.MinLifetime)
+	minted, err := satoken.Mint(ctx, s.clients, s.names.Registration, names.ProbeAccount, satoken.MinLifetime)
 	if err != nil {
 		return nil, err
 	}
-	probe, err := kube.AsBearer(s.config, minted.Token, userAgent)
+	probe, err := clientconfig.AsBearer(s.config, minted.Token, userAgent)
 	if err != nil {
 		return nil, err
 	}

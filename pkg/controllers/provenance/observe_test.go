@@ -16,7 +16,7 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 	"k8s.io/client-go/rest"
 
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/names"
 )
 
@@ -83,7 +83,7 @@ func answering(t *testing.T, status int, answer string) (*apiServer, <-chan sent
 	}))
 	t.Cleanup(server.Close)
 	cfg := &rest.Config{Host: server.URL, BearerToken: "the-hubs", ContentConfig: rest.ContentConfig{ContentType: "application/json"}}
-	clients, err := kube.ClientsNamed(cfg, userAgent)
+	clients, err := clientconfig.NewClientset(cfg, userAgent)
 	require.NoError(t, err)
 	return &apiServer{clients: clients, config: cfg, names: names.NamespacesOf(names.DefaultSystemNamespace)}, seen
 }

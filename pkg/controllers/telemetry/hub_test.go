@@ -17,7 +17,7 @@ import (
 	clocktesting "k8s.io/utils/clock/testing"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/process"
 )
 
 // kind is an informer over objects that a test adds and changes.
@@ -64,7 +64,7 @@ func (h *hub) start(t *testing.T) (stop func()) {
 	const component = "fleet-controller"
 	run, err := Register(ctx, Deps{
 		Clusters: h.clusters, Registrations: h.requests, Tokens: h.tokens, Leases: h.leases, Bundles: h.bundles, Deployments: h.deployments, Clients: h.clients,
-		Events: kube.NewRecorder(ctx, h.clients, kube.EventOptions{
+		Events: process.NewRecorder(ctx, h.clients, process.EventOptions{
 			Component: component, PerSecond: 10, Burst: 50, Dropped: metrics.EventDropped, Clock: h.clock,
 		}),
 		Component: component, Metrics: metrics, Clock: h.clock,

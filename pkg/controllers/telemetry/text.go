@@ -5,7 +5,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/rancher/fleet/pkg/registration"
+	"github.com/rancher/fleet/pkg/safetext"
 )
 
 const (
@@ -23,7 +23,7 @@ func bounded(text string, max int) string {
 	if len(text) > 4*max {
 		text = text[:4*max]
 	}
-	text = registration.Shown(strings.Join(strings.Fields(text), " "), max)
+	text = safetext.ForTerminal(strings.Join(strings.Fields(text), " "), max)
 	if len(text) <= max {
 		return text
 	}

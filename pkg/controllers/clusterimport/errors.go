@@ -1,0 +1,246 @@
+package clusterimport
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sirupsen/logrus"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/config"
+	"github.com/rancher/fleet/pkg/expiry"
+	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
+	"github.com/rancher/fleet/pkg/safetext"
+)
+
+// importError is a failed step of an import, as a condition tells it.
+type importError struct {
+	reason string
+	err    error
+	// final says that only a change of the inputs can help: there is no use in trying again.
+	final bool
+}
+
+func (t *importError) Error() string { return t.err.Error() }
+func (t *importError) Unwrap() error { return t.err }
+
+// hubError marks an error of this hub's own API server, which else would be explained as the other cluster's.
+func hubError(err error) error {
+	var known *importError
+	if err == nil || errors.As(err, &known) {
+		return err
+	}
+	return &importError{reason: reasonFailed, err: fmt.Errorf("on this hub, not on the cluster: %w; %s", err, triedAgain)}
+}
+
+// maxText bounds what a foreign cluster says, in characters.
+const maxText = 768
+
+// plain is what an error says, the same each time that the same happens, without credentials and not too long.
+func plain(err error) string { return safetext.StableError(err.Error(), maxText) }
+
+// explain turns an error of a foreign cluster into a reason and a message that names the secret and the remedy.
+func explain(err error, secret string, trust trusted) (reason, message string) {
+	text := plain(err)
+	var netErr net.Error
+	var known *importError
+	if errors.As(err, &known) {
+		return known.reason, text
+	}
+	if reason, message = explainCertificate(err, secret, trust); reason != "" {
+		return reason, message
+	}
+	switch {
+	case errors.Is(err, clientconfig.ErrLinkLocal):
+		return reasonBadKubeconfig, fmt.Sprintf("secret %s: %s; put an address there that the cluster is reached at from elsewhere; %s", secret, text, triedAgain)
+	case apierrors.IsUnauthorized(err):
+		return "KubeconfigRefused", fmt.Sprintf("the cluster refuses the credential of secret %s: %s; put a new one there", secret, text)
+	case apierrors.IsForbidden(err):
+		return "Forbidden", fmt.Sprintf("the account of secret %s may not install the agent: %s", secret, text)
+	case errors.Is(err, context.DeadlineExceeded) || errors.As(err, &netErr):
+		return reasonUnreachable, unreachable(secret, text)
+	default:
+		return reasonFailed, fmt.Sprintf("the hub could not do its work on the cluster of secret %s: %s; correct what that names, "+
+			"or put a kubeconfig of another server there; %s", secret, text, triedAgain)
+	}
+}
+
+// triedAgain is what a failure that may pass by itself ends with.
+var triedAgain = fmt.Sprintf("the hub tries again by itself, at last every %.0f minutes", retryLast.Minutes())
+
+// unreachable says of a cluster that nobody answers there.
+func unreachable(secret, text string) string {
+	return fmt.Sprintf("the cluster of secret %s cannot be reached: %s; see that the hub reaches the server which the kubeconfig names "+
+		"(address, firewall, proxy), or correct the kubeconfig there; %s", secret, text, triedAgain)
+}
+
+// reportFailure reports a failure, and returns it with what a foreign cluster said bounded, as it goes into the log as well.
+func (h *handler) reportFailure(ctx context.Context, f facts, done action, err error) error {
+	if err == nil {
+		return nil
+	}
+	switch {
+	case errors.Is(err, errConflict):
+		return err // it says nothing of the cluster
+	case errors.Is(err, errGone):
+		return nil // there is nobody to tell
+	}
+	secret := f.secretNamespace + "/" + f.cluster.Spec.KubeConfigSecret
+	reason, message := explain(err, secret, trustOf(f))
+	if ended := endedIn(f, err); ended != "" {
+		message = ended + "; " + message
+	}
+	said := message
+	switch {
+	case errors.Is(context.Cause(ctx), errTimeout):
+		// At which call that was differs from try to try, and is for the log alone.
+		reason, message = reasonUnreachable, unreachable(secret, fmt.Sprintf("it answers so slowly that an import was not done after %s", h.timeout))
+		said = message + "; at that time: " + plain(err)
+	case ctx.Err() != nil:
+		return err // this hub stops, which says nothing of the cluster
+	}
+	if done == install || done == inspect {
+		h.ended(reason)
+	}
+	f.now = h.Clock.Now()
+	if _, statusErr := kube.UpdateStatusOf(h.Clusters, f.cluster, kube.ClusterStatus, func(status *fleet.ClusterStatus) {
+		setImported(status, f, metav1.ConditionFalse, reason, message)
+	}); statusErr != nil {
+		logrus.WithField("cluster", f.cluster.Namespace+"/"+f.cluster.Name).Warnf("The failed import could not be reported: %v", statusErr)
+	}
+	var taken *takenError
+	if errors.As(err, &taken) {
+		h.awaitPlace(f.cluster, taken)
+	}
+	var known *importError
+	if errors.As(err, &known) && known.final {
+		return nil
+	}
+	return fmt.Errorf("%s: %s", reason, said)
+}
+
+// ended tells whoever counts how an attempt ended.
+func (h *handler) ended(reason string) {
+	if h.Ended != nil {
+		h.Ended(reason)
+	}
+}
+
+// refused says that the last look found the agent's namespace in another's hands.
+func refused(c *fleet.Cluster) bool {
+	imported := conditions.GetCondition(c.Status.Conditions, fleet.ClusterConditionImported)
+	return imported != nil && imported.Reason == reasonTaken
+}
+
+// maxShown bounds how many certificates of a bundle or of a server a message names.
+const maxShown = 3
+
+// trusted is who may have signed what a cluster serves.
+type trusted struct {
+	// ca are the certificates of the kubeconfig.
+	ca []*x509.Certificate
+	// system says that the system's authorities count as well.
+	system bool
+}
+
+// explainCertificate says what is wrong with the certificate that a cluster serves: who was expected and who was seen, so
+// that the two can be compared. Empty where the error is about something else, such as the certificate of a proxy, or one
+// that the cluster itself complains of: whoever answered had one that is trusted. Only types count, since any text may be
+// the cluster's choice.
+func explainCertificate(err error, secret string, trust trusted) (reason, message string) {
+	var answered apierrors.APIStatus
+	var proxy *clientconfig.ProxyTLSError
+	var failed *tls.CertificateVerificationError
+	var hostname x509.HostnameError
+	var invalid x509.CertificateInvalidError
+	var unknown x509.UnknownAuthorityError
+	switch {
+	case errors.As(err, &answered), errors.As(err, &proxy):
+		return "", ""
+	case errors.As(err, &hostname):
+		return "CertificateMismatch", fmt.Sprintf("the cluster's certificate is for another address than that of secret %s: %s; put an address into the kubeconfig that the certificate names, or set tls-server-name there", secret, plain(err))
+	case errors.As(err, &invalid) && invalid.Reason == x509.Expired && invalid.Cert != nil:
+		return reasonUntrusted, outOfTime(invalid.Cert, secret, trust.ca)
+	case errors.As(err, &unknown), errors.As(err, &invalid), errors.As(err, &failed):
+		return reasonUntrusted, fmt.Sprintf("the cluster's certificate is not trusted with the CA of secret %s; expected: signed by %s; served: %s; "+
+			"put the CA that the server uses into certificate-authority-data of the kubeconfig: %s", secret, trust.describe(), served(err, unknown), plain(err))
+	}
+	return "", ""
+}
+
+// outOfTime is for a certificate of which only the time is wrong. The error's own words have the time of day in them.
+func outOfTime(c *x509.Certificate, secret string, ca []*x509.Certificate) string {
+	what, remedy := "the certificate that the server of secret "+secret+" shows", "renew it on the cluster"
+	if slices.ContainsFunc(ca, c.Equal) {
+		what, remedy = "the CA of secret "+secret, "put the CA that follows into certificate-authority-data of the kubeconfig"
+	}
+	return fmt.Sprintf("%s, %s, is good from %s to %s, and the hub's clock shows another time; %s, or correct the clock of the hub",
+		what, expiry.DescribeCertificate(c), c.NotBefore.UTC().Format(time.RFC3339), c.NotAfter.UTC().Format(time.RFC3339), remedy)
+}
+
+func (t trusted) describe() string {
+	switch {
+	case len(t.ca) == 0:
+		return "one of the system's authorities (the kubeconfig has no CA)"
+	case t.system:
+		return described(t.ca) + " or one of the system's authorities"
+	}
+	return described(t.ca)
+}
+
+func described(certs []*x509.Certificate) string {
+	var out []string
+	for _, c := range certs[:min(len(certs), maxShown)] {
+		out = append(out, expiry.DescribeCertificate(c))
+	}
+	if more := len(certs) - maxShown; more > 0 {
+		out = append(out, "and others")
+	}
+	return strings.Join(out, ", ")
+}
+
+// served names the certificate that was seen, its issuer, and what came with it.
+func served(err error, unknown x509.UnknownAuthorityError) string {
+	var failed *tls.CertificateVerificationError
+	var chain []*x509.Certificate
+	if errors.As(err, &failed) {
+		chain = failed.UnverifiedCertificates
+	}
+	if len(chain) == 0 && unknown.Cert != nil {
+		chain = []*x509.Certificate{unknown.Cert}
+	}
+	if len(chain) == 0 {
+		return "unknown"
+	}
+	text := fmt.Sprintf("%s issued by %q", expiry.DescribeCertificate(chain[0]), safetext.Printable(chain[0].Issuer.String(), maxIssuer))
+	if len(chain) > 1 {
+		text += ", with " + described(chain[1:])
+	}
+	return text
+}
+
+// maxIssuer is how much of an issuer's name is repeated.
+const maxIssuer = 80
+
+// trustOf is who the hub trusts with a kubeconfig.
+func trustOf(f facts) trusted {
+	t := trusted{system: f.config.AgentTLSMode == config.TLSSystemStore}
+	if f.secret == nil {
+		return t
+	}
+	if cfg, err := clientconfig.ParseKubeconfig(f.secret.Data[keyKubeconfig]); err == nil {
+		t.ca = expiry.ParseCertificates(cfg.CAData)
+	}
+	return t
+}

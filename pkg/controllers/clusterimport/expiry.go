@@ -1,0 +1,69 @@
+package clusterimport
+
+import (
+	"errors"
+	"time"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/expiry"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
+	"github.com/rancher/fleet/pkg/registration"
+)
+
+// lifetimesOf is how long what the kubeconfig secret holds is good, and the hub's CA. Nil says that it cannot be told: without
+// a secret what was known stays, since it may be made anew at this moment.
+func lifetimesOf(f facts) *expiry.ClusterLifetimes {
+	if f.secret == nil || registration.IsSkipped(f.cluster) {
+		return nil
+	}
+	lifetimes := clientconfig.ClusterLifetimes(f.cluster, f.secret, f.config.APIServerCA, f.now)
+	return &lifetimes
+}
+
+// setExpiryDates brings the ends in a status in line. The heartbeats' controller writes the rest of status.credential.
+func setExpiryDates(status *fleet.ClusterStatus, f facts) {
+	switch {
+	case f.lifetimes != nil:
+		f.lifetimes.Show(status)
+	case f.cluster.Spec.KubeConfigSecret == "":
+		forgetKubeconfig(status)
+	}
+}
+
+// forgetKubeconfig is for a cluster that names no kubeconfig secret any more. The end of the hub's CA is then shown by the
+// heartbeats' controller.
+func forgetKubeconfig(status *fleet.ClusterStatus) {
+	if status.Credential != nil {
+		status.Credential.KubeconfigExpires, status.Credential.KubeconfigCAExpires = nil, nil
+	}
+}
+
+// withoutKubeconfig says that a Cluster of ours names no secret and still shows the ends of one.
+func withoutKubeconfig(c *fleet.Cluster) bool {
+	shown := c.Status.Credential
+	return c.Spec.KubeConfigSecret == "" && !registration.IsSkipped(c) &&
+		shown != nil && (shown.KubeconfigExpires != nil || shown.KubeconfigCAExpires != nil)
+}
+
+// nextExpiryChange is how long it is until another certificate of a bundle is the first to end, zero for never.
+func nextExpiryChange(f facts) time.Duration {
+	if f.lifetimes == nil {
+		return 0
+	}
+	var next time.Duration
+	for _, life := range []expiry.Lifetime{f.lifetimes.HubCA, f.lifetimes.KubeconfigCA} {
+		if wait := life.Until.Sub(f.now) + time.Second; life.Others && wait > 0 && (next == 0 || wait < next) {
+			next = wait
+		}
+	}
+	return next
+}
+
+// endedIn says what of the kubeconfig has ended, as the likely cause of an error of the cluster's.
+func endedIn(f facts, err error) string {
+	var known *importError
+	if f.lifetimes == nil || errors.As(err, &known) {
+		return ""
+	}
+	return f.lifetimes.Ended(f.now)
+}

@@ -1,0 +1,227 @@
+package clusterregistration
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/desired"
+	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/registration"
+	"github.com/rancher/fleet/pkg/safetext"
+)
+
+// Bounds of the options that an agent may bring for the Cluster that is created for it.
+const (
+	maxOptionItems = 64
+	maxOptionValue = 4096
+)
+
+// clusterName is the name of the Cluster that a request creates.
+func clusterName(r *fleet.ClusterRegistration, token *fleet.ClusterRegistrationToken) string {
+	if token != nil && token.Spec.ClusterName != "" {
+		return token.Spec.ClusterName
+	}
+	return names.RegisteredCluster(r.Spec.ClientID)
+}
+
+// newCluster is the Cluster of an agent that joins by itself. Finalizer, labels and pin are set as it is created: each
+// would cost a write of its own later, and a Cluster without its pin would be open for a moment.
+func newCluster(in input) *fleet.Cluster {
+	r := in.request
+	c := &fleet.Cluster{
+		ObjectMeta: metav1.ObjectMeta{
+			Name:       clusterName(r, in.token),
+			Namespace:  r.Namespace,
+			Labels:     clusterLabels(in),
+			Finalizers: []string{names.ClusterFinalizer},
+		},
+		Spec: fleet.ClusterSpec{ClientID: r.Spec.ClientID},
+	}
+	c.Labels[names.ClusterLabel] = names.LabelValue(c.Name)
+	if pin := boundPin(r); pin != nil {
+		c.Annotations = map[string]string{names.IdentityAnnotation: pin.Annotation()}
+	}
+	if r.Spec.Agent != nil && bounded(r.Spec.Agent.Options) {
+		seed(&c.Spec, r.Spec.Agent.Options)
+	}
+	return c
+}
+
+// clusterLabels are what an agent may say of its cluster: never what is the hub's to say, and only what the token lets.
+func clusterLabels(in input) map[string]string {
+	if in.config.IgnoreClusterRegistrationLabels {
+		return map[string]string{}
+	}
+	labels := registration.SanitizeLabels(in.request.Spec.ClusterLabels)
+	for key := range labels {
+		if !labelAllowed(in, key) {
+			delete(labels, key)
+		}
+	}
+	return labels
+}
+
+func labelAllowed(in input, key string) bool {
+	if key == names.CreatedByAgentPodLabel {
+		return true
+	}
+	if in.token == nil || in.token.Spec.AllowedLabels == nil {
+		return !in.config.Registration.StrictLabels
+	}
+	return slices.Contains(*in.token.Spec.AllowedLabels, key)
+}
+
+func bounded(o *fleet.AgentOptions) bool {
+	if o == nil || len(o.EnvVars) > maxOptionItems || len(o.Tolerations) > maxOptionItems || len(o.PullSecrets) > maxOptionItems {
+		return false
+	}
+	for _, e := range o.EnvVars {
+		if len(e.Name) > maxOptionValue || len(e.Value) > maxOptionValue {
+			return false
+		}
+	}
+	return true
+}
+
+// seed takes over how the agent was installed, so that its own bundle does not take that away again.
+func seed(spec *fleet.ClusterSpec, o *fleet.AgentOptions) {
+	spec.AgentEnvVars = o.EnvVars
+	spec.AgentTolerations = o.Tolerations
+	spec.AgentAffinity = o.Affinity
+	spec.AgentResources = o.Resources
+	spec.HostNetwork = o.HostNetwork
+	if len(o.PullSecrets) > 0 {
+		spec.AgentPullSecrets = &o.PullSecrets
+	}
+}
+
+// maxAnswer bounds what is repeated of the API server's answer, in characters: a webhook writes it, and the labels that it
+// may repeat are an agent's choice.
+const maxAnswer = 400
+
+// sayAgain is how soon a refusal that may pass is told in other words. An answer may differ with each try, by a port or a
+// time, and to write that down brings the request back at once.
+const sayAgain = time.Minute
+
+// createCluster makes the Cluster that a request is for. Where the API server, a webhook or a policy refuses it, the request
+// says so.
+func (h *handler) createCluster(s *state) error {
+	r, cluster := s.request, s.cluster
+	if before := h.refusals.of(r, cluster); before != nil {
+		return h.reject(s, *before)
+	}
+	_, err := h.Clusters.Create(cluster)
+	if err == nil {
+		return desired.Keep // the Cluster's event brings the request back
+	}
+	if apierrors.IsAlreadyExists(err) {
+		// The cache has not seen it yet. It may be another client's, whose event does not bring this request back.
+		h.Registrations.EnqueueAfter(r.Namespace, r.Name, cacheLag)
+		return desired.Keep
+	}
+	failed := fmt.Errorf("creating cluster %s: %w", cluster.Name, err)
+	refusal, passes := refusedCluster(cluster.Name, err)
+	if refusal == nil {
+		return failed
+	}
+	if err := h.reject(s, h.refusals.remember(s.input, cluster, *refusal, passes)); err != nil {
+		return err
+	}
+	if passes {
+		return failed
+	}
+	return nil
+}
+
+// ofTheMoment are answers that say nothing of a Cluster: the hub's credential, a kind that is not served for now, a load.
+var ofTheMoment = []int{http.StatusUnauthorized, http.StatusNotFound, http.StatusRequestTimeout, http.StatusConflict, http.StatusTooManyRequests}
+
+// refusedCluster is what is said of a request whose Cluster the API server does not take, and whether that may pass by
+// itself; nil for a failure of the moment. What is forbidden may be allowed once a quota has room or a right is given, a
+// webhook that fails may answer again. What is invalid stays so: the Cluster follows from the request alone.
+func refusedCluster(name string, err error) (refusal *decision, passes bool) {
+	end := "correct in the agent's chart or on this hub what that names, then delete the request: its sender asks again"
+	switch code := statusOf(err); {
+	case code == http.StatusForbidden && !apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause), code == http.StatusInternalServerError:
+		passes, end = true, "the hub tries again by itself, ever more slowly: see to the quota, the right, the policy or the webhook that this names"
+	case code < http.StatusBadRequest, code >= http.StatusInternalServerError, slices.Contains(ofTheMoment, code):
+		return nil, false
+	}
+	d := refused(nil, reasonClusterRefused, "the API server of this hub does not take cluster %s: %s; %s", name, safetext.StableError(err.Error(), maxAnswer), end)
+	return &d, passes
+}
+
+// statusOf is the status code that an API server answered with, 0 for an error of another kind.
+func statusOf(err error) int {
+	var answer apierrors.APIStatus
+	if !errors.As(err, &answer) {
+		return 0
+	}
+	return int(answer.Status().Code)
+}
+
+// refusals remembers the Clusters that the API server refused. What it refused for good is not tried again: an event of the
+// request, such as that of the refusal's own note, is no reason to.
+type refusals struct {
+	mu sync.Mutex
+	by map[string]refusal
+}
+
+type refusal struct {
+	request types.UID
+	// cluster is the digest of what was refused.
+	cluster  string
+	decision decision
+	// passes says that it may pass by itself; at is when it was told in these words.
+	passes bool
+	at     time.Time
+}
+
+func refusalKey(r *fleet.ClusterRegistration) string { return r.Namespace + "/" + r.Name }
+
+// remember keeps a refusal, and returns what is to be said of it.
+func (f *refusals) remember(in input, cluster *fleet.Cluster, d decision, passes bool) decision {
+	hash, err := names.FieldHash(cluster)
+	if err != nil {
+		return d
+	}
+	fresh := refusal{request: in.request.UID, cluster: hash, decision: d, passes: passes, at: in.now}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	have := f.by[refusalKey(in.request)]
+	if passes && have.passes && have.request == fresh.request && have.cluster == hash && in.now.Sub(have.at) < sayAgain {
+		return have.decision
+	}
+	f.by[refusalKey(in.request)] = fresh
+	return d
+}
+
+// of is how this very Cluster was refused for good for a request, nil where it was not.
+func (f *refusals) of(r *fleet.ClusterRegistration, cluster *fleet.Cluster) *decision {
+	f.mu.Lock()
+	known, ok := f.by[refusalKey(r)]
+	f.mu.Unlock()
+	if !ok || known.passes || known.request != r.UID {
+		return nil
+	}
+	if hash, err := names.FieldHash(cluster); err != nil || hash != known.cluster {
+		return nil
+	}
+	return &known.decision
+}
+
+func (f *refusals) forget(key string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	delete(f.by, key)
+}

@@ -1,0 +1,206 @@
+package clusterregistration
+
+import (
+	"fmt"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/config"
+	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/registration"
+)
+
+// overLimitTTL is how long a request stays that is one too many: long enough for its agent to read why.
+const overLimitTTL = time.Minute
+
+// enforceLimit refuses to keep a request that leads to nothing where too many of its token do so already. One that can be
+// granted is granted, however many others there are, and one that was kept before stays.
+func enforceLimit(in input, d decision) decision {
+	r := in.request
+	if !leadsNowhere(d) || r.Status.Granted || approved(r) || isKept(r) || in.ungranted < maxUngranted(in.config) {
+		return d
+	}
+	whose := "of this workspace that name no token which exists"
+	if in.token != nil {
+		whose = "that name token " + in.token.Name
+	}
+	return refused(d.cluster, reasonTooMany, "%d requests %s, or more, lead to nothing and are kept (registration.maxUngranted): this one is deleted after %s, and its agent asks again; answer or delete the others. It is not granted as: %s: %s",
+		maxUngranted(in.config), whose, overLimitTTL, d.reason, d.message)
+}
+
+func leadsNowhere(d decision) bool {
+	return d.outcome == refuse || d.outcome == revoke && d.reason == reasonRevoked
+}
+
+// isKept says that a request that leads to nothing counts for its token. What only waits for the hub does not.
+func isKept(r *fleet.ClusterRegistration) bool {
+	switch grantedReason(r) {
+	case "", reasonTooMany, reasonWaitAccount, reasonWaitNamespace, reasonWaitDeletion, reasonWaitProvenance:
+		return false
+	}
+	return true
+}
+
+func maxUngranted(c config.Config) int {
+	if c.Registration.MaxUngranted > 0 {
+		return c.Registration.MaxUngranted
+	}
+	return config.DefaultMaxUngranted
+}
+
+// keptKey is what the kept requests of a token have in common. Those whose token does not exist have one key together: else
+// a name that is made up anew each time would be a way around.
+func keptKey(r *fleet.ClusterRegistration, known bool) string {
+	if !known {
+		return r.Namespace + "/"
+	}
+	return r.Namespace + "/" + r.Labels[names.RegistrationTokenLabel]
+}
+
+// countKept is how many other requests of the same token lead to nothing and are kept.
+func (h *handler) countKept(r *fleet.ClusterRegistration, known bool) (int, error) {
+	kept, err := h.Registrations.Cache().GetByIndex(keptByToken, keptKey(r, known))
+	if err != nil {
+		return 0, fmt.Errorf("listing registrations: %w", err)
+	}
+	return len(kept), nil
+}
+
+// tokensAtLimit are the tokens that say that no more of their requests are kept, by their namespace.
+const tokensAtLimit = "fleet.registration.crowded-tokens"
+
+func addLimitIndexer(deps Deps) {
+	deps.Tokens.Cache().AddIndexer(tokensAtLimit, func(t *fleet.ClusterRegistrationToken) ([]string, error) {
+		if !registration.IsCrowded(t) {
+			return nil, nil
+		}
+		return []string{t.Namespace}, nil
+	})
+}
+
+// reportLimitOf says in the status of the token that a request names whether more such requests are kept. It is in the
+// request's own turn, after what was decided, and writes when the token fills and when it empties, not for each request.
+func (h *handler) reportLimitOf(r *fleet.ClusterRegistration) error {
+	token, err := h.tokenOf(r)
+	if token == nil || token.Name != r.Labels[names.RegistrationTokenLabel] {
+		return err
+	}
+	return h.reportLimit(token)
+}
+
+// reportLimitsAfterDeletion is for a request that is gone, of which nothing is known any more but where it was.
+func (h *handler) reportLimitsAfterDeletion(namespace string) error {
+	crowded, err := h.Tokens.Cache().GetByIndex(tokensAtLimit, namespace)
+	if err != nil {
+		return fmt.Errorf("listing registration tokens: %w", err)
+	}
+	for _, token := range crowded {
+		if err := h.reportLimit(token); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (h *handler) reportLimit(token *fleet.ClusterRegistrationToken) error {
+	kept, err := h.Registrations.Cache().GetByIndex(keptByToken, token.Namespace+"/"+token.Name)
+	if err != nil {
+		return fmt.Errorf("listing registrations: %w", err)
+	}
+	most := maxUngranted(h.Config.Get())
+	crowded := isFull(len(kept), most, registration.IsCrowded(token))
+	if crowded == registration.IsCrowded(token) {
+		return nil
+	}
+	status, reason, message := metav1.ConditionTrue, "", ""
+	if crowded {
+		status, reason = metav1.ConditionFalse, reasonTooMany
+		message = fmt.Sprintf("%d requests of this token lead to nothing and are kept (registration.maxUngranted): more are not, until a tenth of them is answered or gone. "+
+			"Those that can be granted are granted all the same. See fleet registration list; if nobody knows them, the token leaked: delete it and make another", most)
+	}
+	now := h.Clock.Now()
+	_, err = kube.UpdateStatus(h.Tokens, token.Namespace, token.Name, kube.ClusterRegistrationTokenStatus, func(s *fleet.ClusterRegistrationTokenStatus) {
+		conditions.SetCondition(&s.Conditions, fleet.TokenConditionRequestsAccepted, status, reason, message, now)
+	})
+	if err != nil {
+		return fmt.Errorf("telling of the requests of token %s: %w", token.Name, err)
+	}
+	return nil
+}
+
+// isFull has a token that was full be so until there is room for more than the next request: one that is flooded would else
+// be written at each request that goes.
+func isFull(kept, most int, before bool) bool {
+	if before {
+		return kept > most-max(1, most/10)
+	}
+	return kept >= most
+}
+
+// countTries is how often a use is counted anew when others count theirs at the same moment, before the request waits for
+// its next turn.
+const countTries = 5
+
+// isUsedUp says that a token grants nothing to a request because others had all its uses.
+func isUsedUp(token *fleet.ClusterRegistrationToken, r *fleet.ClusterRegistration, c config.Config) bool {
+	return registration.IsUsedUp(token, c) && !registration.IsUsedBy(token, r)
+}
+
+func usedUp(token *fleet.ClusterRegistrationToken, cluster *fleet.Cluster, c config.Config) decision {
+	return refused(cluster, reasonTokenUsedUp, "token %s has granted as many requests as it may (%s); raise spec.maxUses, or give the agent the values of another token (fleet token create)",
+		token.Name, registration.UseLimitText(token, c))
+}
+
+// countUse notes in the status of a token with a limit that a request has one of its uses, before anything is made for
+// the request: of many that ask at once, no more get in. It says whether others had them all, which is then reported. The
+// note names the request, so that one that is granted after a crash is counted once.
+func (h *handler) countUse(s *state) (full bool, err error) {
+	in, token := s.input, s.token
+	if token == nil || in.request.Status.Granted {
+		return false, nil
+	}
+	for try := 1; ; try++ {
+		if registration.UseLimit(token, in.config) == 0 || registration.IsUsedBy(token, in.request) {
+			return false, nil
+		}
+		if isUsedUp(token, in.request, in.config) {
+			return true, h.reject(s, usedUp(token, existing(s.decision), in.config))
+		}
+		err := h.writeUse(token, in.request)
+		if err == nil {
+			return false, nil
+		}
+		if !apierrors.IsConflict(err) || try == countTries {
+			return false, fmt.Errorf("counting a use of token %s: %w", token.Name, err)
+		}
+		if token, err = h.Tokens.Get(token.Namespace, token.Name, metav1.GetOptions{}); err != nil {
+			return false, fmt.Errorf("reading token %s: %w", in.token.Name, err)
+		}
+		if token.UID != in.token.UID {
+			return false, fmt.Errorf("token %s was made anew meanwhile", in.token.Name)
+		}
+	}
+}
+
+// existing is the Cluster that a decision is about, nil where it is yet to be made.
+func existing(d decision) *fleet.Cluster {
+	if d.outcome == create {
+		return nil
+	}
+	return d.cluster
+}
+
+// writeUse writes on exactly what was read: whoever counts at the same moment gets a conflict.
+func (h *handler) writeUse(token *fleet.ClusterRegistrationToken, r *fleet.ClusterRegistration) error {
+	counted := token.DeepCopy()
+	status := kube.ClusterRegistrationTokenStatus(counted)
+	status.UsedBy = append(status.UsedBy, string(r.UID))
+	status.Uses = int32(len(status.UsedBy))
+	_, err := h.Tokens.UpdateStatus(counted)
+	return err
+}

@@ -1,0 +1,138 @@
+package manageagent
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/rancher/fleet/pkg/agentbundle"
+	"github.com/rancher/fleet/pkg/agentmanifest"
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/config"
+	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/registration"
+)
+
+// reasonTaken is the reason of condition Imported that holds a bundle.
+const reasonTaken = "AgentNamespaceTaken"
+
+// reasonBundleTaken is the reason of condition Reconciled where another bundle has the name of the agent's.
+const reasonBundleTaken = "AgentBundleTaken"
+
+// taken says what to do about it.
+func taken(c *fleet.Cluster) string {
+	return fmt.Sprintf("Bundle %s is not the hub's, and has the name of the bundle by which it keeps this cluster's agent current: "+
+		"make that bundle anew under another name, and delete it", names.AgentBundle(c.Name))
+}
+
+// isTerminating says that a Bundle is on its way out: it is deleted, or was an earlier Cluster's of that name, with which it goes.
+func isTerminating(b *fleet.Bundle, c *fleet.Cluster) bool {
+	return b.DeletionTimestamp != nil || slices.ContainsFunc(b.OwnerReferences, func(ref metav1.OwnerReference) bool {
+		return ref.Kind == clusterKind.Kind && ref.Name == c.Name && ref.UID != c.UID
+	})
+}
+
+// resourceName is the one file of an agent's bundle.
+const resourceName = "agent.yaml"
+
+// wanted says whether a Cluster is to have a bundle. keep says that it is not for us to say: what is there stays.
+func wanted(c *fleet.Cluster, cfg config.Config) (want, keep bool) {
+	switch {
+	case registration.IsSkipped(c) || c.Spec.Revoked:
+		return false, true
+	case !cfg.ManagesAgents(), registration.IsLocalDisabled(c, cfg):
+		return false, false
+	case !conditions.IsTrue(c.Status.Conditions, fleet.ClusterConditionRegistered):
+		return false, true // a cluster that never joined needs none, and one that registers anew keeps its own
+	case c.Spec.KubeConfigSecret == "" && c.Status.Agent.LastSeen.IsZero():
+		return false, true // its agent has yet to say where it runs
+	}
+	return true, false
+}
+
+// bundleFor is the agent's bundle of a Cluster.
+func bundleFor(c *fleet.Cluster, options agentmanifest.Options) (*fleet.Bundle, error) {
+	manifest, err := agentmanifest.BundleYAML(options)
+	if err != nil {
+		return nil, fmt.Errorf("agent of cluster %s: %w", c.Name, err)
+	}
+	return &fleet.Bundle{
+		ObjectMeta: metav1.ObjectMeta{Namespace: c.Namespace, Name: names.AgentBundle(c.Name)},
+		Spec: fleet.BundleSpec{
+			BundleDeploymentOptions: fleet.BundleDeploymentOptions{
+				DefaultNamespace: options.Namespace,
+				Helm:             &fleet.HelmOptions{TakeOwnership: true},
+				Diff:             agentmanifest.BundleDiff(options),
+			},
+			Resources: []fleet.BundleResource{{Name: resourceName, Content: manifest}},
+			Targets: []fleet.BundleTarget{{
+				ClusterName: c.Name,
+				ClusterSelector: &metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{{
+					Key:      names.NonManagedAgentLabel,
+					Operator: metav1.LabelSelectorOpDoesNotExist,
+				}}},
+			}},
+		},
+	}, nil
+}
+
+// finalizersOf are those that a bundle is given, have being the one that there is: the one that the bundle's own controller
+// would add right after, which costs each join a write, and what others added. From one that is being deleted they come off
+// one by one, and none is put back.
+func finalizersOf(have *fleet.Bundle) []string {
+	switch {
+	case have == nil:
+		return []string{names.BundleFinalizer}
+	case have.DeletionTimestamp != nil || slices.Contains(have.Finalizers, names.BundleFinalizer):
+		return slices.Clone(have.Finalizers)
+	default:
+		return append(slices.Clone(have.Finalizers), names.BundleFinalizer)
+	}
+}
+
+// reasonBundleChanged is the reason of condition Reconciled where somebody changed the agent's bundle. It is said once: the
+// look after that finds all well.
+const reasonBundleChanged = "AgentBundleChanged"
+
+func revertedMessage(c *fleet.Cluster) string {
+	return fmt.Sprintf("somebody changed Bundle %s, by which the hub keeps this cluster's agent current: nothing was made of that, "+
+		"and it was put back; options of an agent are fields of its Cluster", names.AgentBundle(c.Name))
+}
+
+// wasEdited says that somebody changed the bundle since the hub wrote it. It is then put right without waiting for a turn: that
+// is the bundle's own matter, as a change of the Cluster's options is.
+func (h *handler) wasEdited(f facts) bool {
+	return f.bundle != nil && h.Agents.Judge(f.cluster, agentbundle.Digest(f.bundle.Spec)) == agentbundle.Foreign
+}
+
+// revert replaces the whole spec of a bundle that is not as the hub wrote it, be it since the hub runs, or before, where the
+// bundle says that it carries what is wanted and does not. To apply it again would leave whatever was added to it.
+func (h *handler) revert(f facts, want *fleet.Bundle, foreign bool) (bool, error) {
+	carries := f.bundle != nil && markOf(f.bundle).Generation == f.agent.desired
+	if !foreign && !carries || agentbundle.Digest(f.bundle.Spec) == agentbundle.Digest(want.Spec) {
+		return false, nil
+	}
+	bundle := f.bundle.DeepCopy()
+	bundle.Spec = *want.Spec.DeepCopy()
+	if bundle.Annotations == nil {
+		bundle.Annotations = map[string]string{}
+	}
+	maps.Copy(bundle.Annotations, want.Annotations)
+	stored, err := h.Bundles.Update(bundle)
+	if err != nil {
+		if apierrors.IsConflict(err) || apierrors.IsNotFound(err) {
+			return true, nil // somebody else's write, whose event brings the Cluster back
+		}
+		return false, fmt.Errorf("reverting it: %w", err)
+	}
+	if agentbundle.Digest(stored.Spec) != agentbundle.Digest(want.Spec) {
+		return false, errors.New("it is not stored as it was sent: a mutating webhook changes Bundles, " +
+			"or the chart fleet-crd is of another version than the hub")
+	}
+	return true, nil // its event goes on with it
+}
