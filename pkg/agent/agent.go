@@ -19,11 +19,12 @@ import (
 	"github.com/rancher/fleet/pkg/agent/ready"
 	"github.com/rancher/fleet/pkg/agent/register"
 	"github.com/rancher/fleet/pkg/agent/upgrade"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
+	"github.com/rancher/fleet/pkg/kube/process"
 	"github.com/rancher/fleet/pkg/names"
 )
 
-// Run is the agent. It returns nil when ctx ends, with the lease given up; an error wraps kube.ErrLeadershipLost when
+// Run is the agent. It returns nil when ctx ends, with the lease given up; an error wraps process.ErrLeadershipLost when
 // another process may lead, so that this one must end.
 func Run(ctx context.Context, o Options) error {
 	if err := o.Validate(); err != nil {
@@ -34,7 +35,7 @@ func Run(ctx context.Context, o Options) error {
 	}
 	saveMemory(os.Getenv)
 	userAgent := "fleet-agent/" + o.Version
-	cfg, err := kube.RESTConfig(o.Kubeconfig, o.Context, userAgent)
+	cfg, err := clientconfig.ForProcess(o.Kubeconfig, o.Context, userAgent)
 	if err != nil {
 		return fmt.Errorf("the agent's own cluster: %w", err)
 	}
@@ -43,7 +44,7 @@ func Run(ctx context.Context, o Options) error {
 		return fmt.Errorf("the agent's own cluster: %w", err)
 	}
 
-	process, err := processFigures()
+	shared, err := processFigures()
 	if err != nil {
 		return fmt.Errorf("metrics: %w", err)
 	}
@@ -52,23 +53,23 @@ func Run(ctx context.Context, o Options) error {
 	var serving sync.WaitGroup
 	defer serving.Wait()
 	defer cancel()
-	serve(ctx, &serving, o, process.registry)
+	serve(ctx, &serving, o, shared.registry)
 	if o.ReadyDir != "" {
 		serving.Go(func() { awaitReady(ctx, client, o, userAgent) })
 	}
 
-	instance := kube.Identity(o.PodName)
+	instance := process.Identity(o.PodName)
 	logrus.WithFields(logrus.Fields{"namespace": o.Namespace, "version": o.Version, "instance": instance}).Info("Agent starts")
 	if awaitNamespace(ctx, client, o) != nil {
 		return nil
 	}
-	lead := func(ctx context.Context) error { return work(ctx, cfg, client, o, userAgent, instance, process.agent) }
+	lead := func(ctx context.Context) error { return work(ctx, cfg, client, o, userAgent, instance, shared.agent) }
 	if !o.LeaderElect {
 		return lead(ctx)
 	}
 	election := o.Election
 	election.Namespace, election.Name, election.Identity = o.Namespace, names.AgentElectionLease, instance
-	return kube.Lead(ctx, client, election, lead)
+	return process.Lead(ctx, client, election, lead)
 }
 
 // figures are those of a process.
@@ -79,15 +80,15 @@ type figures struct {
 
 // processFigures are there once: lasso's can be registered only once.
 var processFigures = sync.OnceValues(func() (figures, error) {
-	registry := kube.NewRegistry()
+	registry := process.NewRegistry()
 	agent, err := metrics.New(registry)
 	return figures{registry: registry, agent: agent}, err
 })
 
 func serve(ctx context.Context, serving *sync.WaitGroup, o Options, registry *prometheus.Registry) {
-	endpoints := kube.Endpoints{
-		MetricsAddress: o.MetricsAddr, Metrics: kube.MetricsHandler(registry),
-		HealthAddress: o.HealthAddr, Health: kube.HealthHandler(nil, nil),
+	endpoints := process.Endpoints{
+		MetricsAddress: o.MetricsAddr, Metrics: process.MetricsHandler(registry),
+		HealthAddress: o.HealthAddr, Health: process.HealthHandler(nil, nil),
 	}
 	serving.Go(func() { endpoints.Serve(ctx) })
 }

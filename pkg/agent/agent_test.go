@@ -22,8 +22,8 @@ import (
 	"github.com/rancher/fleet/pkg/agent/ready"
 	"github.com/rancher/fleet/pkg/agent/register"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
-	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/kube/metricstest"
+	"github.com/rancher/fleet/pkg/kube/process"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -69,17 +69,17 @@ func (c *cluster) leader() string {
 }
 
 // process is an agent that runs.
-type process struct {
+type runningAgent struct {
 	cancel context.CancelFunc
 	done   chan error
 }
 
 // start runs an agent in a pod of that name; its calls to its own cluster carry the name as their token.
-func (c *cluster) start(pod string, change func(*Options)) *process {
+func (c *cluster) start(pod string, change func(*Options)) *runningAgent {
 	o := Options{
 		Kubeconfig: c.Kubeconfig(c.t, pod), Namespace: namespace, PodName: pod, Hostname: pod, Version: "v1", Generation: "g1",
 		HeartbeatInterval: 50 * time.Millisecond, CheckinInterval: time.Hour, LeaderElect: true,
-		Election: kube.Election{LeaseDuration: 3 * time.Second, RenewDeadline: 2 * time.Second, RetryPeriod: 200 * time.Millisecond},
+		Election: process.Election{LeaseDuration: 3 * time.Second, RenewDeadline: 2 * time.Second, RetryPeriod: 200 * time.Millisecond},
 		Pace: register.Pace{
 			PollFirst: time.Millisecond, PollMax: 20 * time.Millisecond, RetryFirst: 5 * time.Millisecond,
 			RetryMax: 50 * time.Millisecond, Confirm: 10 * time.Millisecond, RefusedRetry: 50 * time.Millisecond,
@@ -87,14 +87,14 @@ func (c *cluster) start(pod string, change func(*Options)) *process {
 	}
 	change(&o)
 	ctx, cancel := context.WithCancel(context.Background())
-	p := &process{cancel: cancel, done: make(chan error, 1)}
+	p := &runningAgent{cancel: cancel, done: make(chan error, 1)}
 	go func() { p.done <- Run(ctx, o) }()
 	c.t.Cleanup(func() { _ = p.stop() })
 	return p
 }
 
 // stop ends the process as a SIGTERM would.
-func (p *process) stop() error {
+func (p *runningAgent) stop() error {
 	p.cancel()
 	err, ok := <-p.done
 	if ok {
@@ -160,7 +160,7 @@ func TestAgentsThatStartTogetherMakeOneRequest(t *testing.T) {
 		h := hubtest.New(t, hubtest.Options{})
 		c := newCluster(t)
 		c.putBootstrap(h.Bootstrap())
-		var all []*process
+		var all []*runningAgent
 		for _, pod := range []string{"agent-0", "agent-1", "agent-2"} {
 			all = append(all, c.start(pod, unchanged))
 		}
@@ -213,7 +213,7 @@ func TestALostLeaseEndsTheProcess(t *testing.T) {
 	select {
 	case err := <-p.done:
 		close(p.done)
-		assert.True(t, errors.Is(err, kube.ErrLeadershipLost), "%v", err)
+		assert.True(t, errors.Is(err, process.ErrLeadershipLost), "%v", err)
 	case <-time.After(soon):
 		t.Fatal("the process goes on without the lease")
 	}
@@ -278,10 +278,10 @@ func TestAJoinShowsInTheMetrics(t *testing.T) {
 	h := hubtest.New(t, hubtest.Options{})
 	c := newCluster(t)
 	c.putBootstrap(h.Bootstrap())
-	process, err := processFigures()
+	shared, err := processFigures()
 	require.NoError(t, err)
 	value := func(name, result string) float64 {
-		for _, m := range metricstest.Scrape(t, process.registry)[name].GetMetric() {
+		for _, m := range metricstest.Scrape(t, shared.registry)[name].GetMetric() {
 			if len(m.GetLabel()) == 0 || m.GetLabel()[0].GetValue() == result {
 				return m.GetCounter().GetValue() + m.GetGauge().GetValue()
 			}

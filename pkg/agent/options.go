@@ -9,7 +9,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"github.com/rancher/fleet/pkg/agent/register"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/process"
 )
 
 // Options say who the agent is, where it works and how often it speaks.
@@ -28,7 +28,7 @@ type Options struct {
 	// LeaderElect may be off where it is certain that there is one process.
 	LeaderElect bool
 	// Election gives the durations; the rest of it is filled in.
-	Election kube.Election
+	Election process.Election
 
 	// PodName and Hostname are the pod's, as far as there is one. Generation is the pod template's GENERATION.
 	PodName, Hostname, Generation string

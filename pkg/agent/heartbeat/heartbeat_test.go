@@ -15,7 +15,7 @@ import (
 	"github.com/rancher/fleet/pkg/agent/hub"
 	"github.com/rancher/fleet/pkg/agent/internal/apitest"
 	"github.com/rancher/fleet/pkg/agent/internal/hubtest"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -49,9 +49,9 @@ func start(t *testing.T, h *hubtest.Hub, change func(*Options)) *agent {
 	now := time.Now().Truncate(time.Second)
 	account := hubtest.Account{Namespace: hubtest.AgentsNamespace, Name: "agent", UID: "uid", Request: "request-x"}
 	token := h.Mint(account, now, now.Add(90*day))
-	kubeconfig, err := kube.BuildKubeconfig(h.URL(), h.CA(), token, hubtest.Namespace)
+	kubeconfig, err := clientconfig.BuildKubeconfig(h.URL(), h.CA(), token, hubtest.Namespace)
 	require.NoError(t, err)
-	client, err := hub.Dial(kubeconfig, kube.TLSStrict, "fleet-agent/test")
+	client, err := hub.Dial(kubeconfig, clientconfig.TLSStrict, "fleet-agent/test")
 	require.NoError(t, err)
 	a := &agent{t: t, hub: h, clock: clocktesting.NewFakeClock(now), token: token, session: hub.Session{
 		Client: client, Workspace: hubtest.Workspace, Cluster: hubtest.Cluster, DeploymentNamespace: hubtest.Namespace,

@@ -15,7 +15,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 )
 
 // CallTimeout ends a call that gets no answer.
@@ -39,13 +39,13 @@ type Client struct {
 // Check says whether a client can be made: whether the kubeconfig can be read, and whether its CA and the TLS mode go
 // together. It calls nobody.
 func Check(kubeconfig []byte, tlsMode string) error {
-	_, err := kube.UpstreamConfig(kubeconfig, tlsMode, CallTimeout)
+	_, err := clientconfig.ForAgent(kubeconfig, tlsMode, CallTimeout)
 	return err
 }
 
 // Dial makes a client with a connection pool of its own. It calls nobody. Close it after use.
 func Dial(kubeconfig []byte, tlsMode, userAgent string) (*Client, error) {
-	cfg, err := kube.UpstreamConfig(kubeconfig, tlsMode, CallTimeout)
+	cfg, err := clientconfig.ForAgent(kubeconfig, tlsMode, CallTimeout)
 	if err != nil {
 		return nil, err
 	}

@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/rancher/fleet/pkg/registration"
+	"github.com/rancher/fleet/pkg/safetext"
 )
 
 // Names of the files. They lie in the directory for temporary files, which in a pod is an emptyDir: it outlives a
@@ -46,7 +46,7 @@ func (l *Latch) Set() error {
 
 // Waits notes why the latch is not set yet.
 func (l *Latch) Waits(why string) error {
-	return write(l.dir, waitsFile, registration.Printable(why, maxWhy))
+	return write(l.dir, waitsFile, safetext.Printable(why, maxWhy))
 }
 
 // Check is nil once the latch is set; until then it says what that waits for.
@@ -61,7 +61,7 @@ func (l *Latch) Check() error {
 	case err != nil:
 		return err
 	}
-	return errors.New(registration.Printable(string(why), maxWhy))
+	return errors.New(safetext.Printable(string(why), maxWhy))
 }
 
 // write puts a whole file there, or none: it may be read at any moment.

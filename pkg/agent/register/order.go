@@ -11,7 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/rancher/fleet/pkg/agent/hub"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/registration"
 )
 
@@ -47,7 +47,7 @@ func newOrder(secret *corev1.Secret, s settings, clusterUID string) (order, erro
 	if claims, err := registration.ParseClaims(bootstrap.Token); err == nil {
 		o.claims = claims
 	}
-	o.kubeconfig, err = kube.BuildKubeconfig(bootstrap.APIServerURL, bootstrap.APIServerCA, bootstrap.Token, bootstrap.ClusterNamespace)
+	o.kubeconfig, err = clientconfig.BuildKubeconfig(bootstrap.APIServerURL, bootstrap.APIServerCA, bootstrap.Token, bootstrap.ClusterNamespace)
 	if err == nil {
 		err = hub.Check(o.kubeconfig, s.TLSMode)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/rancher/fleet/pkg/agent/internal/apitest"
 	"github.com/rancher/fleet/pkg/agent/internal/hubtest"
+	"github.com/rancher/fleet/pkg/kube/kubetest"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -192,7 +193,7 @@ func TestATokenThatDiesWhileTheAgentWaitsEndsTheHandshake(t *testing.T) {
 // R24: a wrong first bootstrap secret, then the right one.
 func TestAnotherBootstrapSecretRestartsAHandshakeThatCannotSucceed(t *testing.T) {
 	for name, spoil := range map[string]func(*registration.Bootstrap){
-		"nobody listens":    func(b *registration.Bootstrap) { b.APIServerURL = "https://127.0.0.1:1" },
+		"nobody listens":    func(b *registration.Bootstrap) { b.APIServerURL = kubetest.ClosedURL() },
 		"another's CA":      func(b *registration.Bootstrap) { b.APIServerCA = nil },
 		"another workspace": func(b *registration.Bootstrap) { b.ClusterNamespace = "elsewhere" },
 	} {

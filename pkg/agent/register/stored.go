@@ -8,7 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/rancher/fleet/pkg/agent/hub"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/registration"
 )
 
@@ -41,7 +41,7 @@ func newStored(o order, c registration.Credential, token string) (stored, error)
 func (c stored) withToken(token string) (stored, error) {
 	var err error
 	c.token = token
-	c.kubeconfig, err = kube.BuildKubeconfig(c.server, c.ca, token, c.deploymentNamespace)
+	c.kubeconfig, err = clientconfig.BuildKubeconfig(c.server, c.ca, token, c.deploymentNamespace)
 	if err != nil {
 		return stored{}, err
 	}
@@ -50,7 +50,7 @@ func (c stored) withToken(token string) (stored, error) {
 
 // readStored reads Secret fleet-agent. An error never repeats a value of it.
 func readStored(secret *corev1.Secret) (stored, error) {
-	cfg, err := kube.ParseKubeconfig(secret.Data[registration.KeyKubeconfig])
+	cfg, err := clientconfig.ParseKubeconfig(secret.Data[registration.KeyKubeconfig])
 	if err != nil {
 		return stored{}, fmt.Errorf("Secret %s/%s, key %q: %w", secret.Namespace, secret.Name, registration.KeyKubeconfig, err)
 	}

@@ -7,11 +7,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 	appsv1 "k8s.io/api/apps/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/utils/clock"
 
 	"github.com/rancher/fleet/pkg/agent/internal/apitest"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/names"
 )
 
@@ -22,15 +23,19 @@ const soon = 60 * time.Second
 func TestAnUpgradeIsWatched(t *testing.T) {
 	const deployments, sets, pods = "apps/deployments", "apps/replicasets", "/pods"
 	api := apitest.New(t)
+	put := func(resource string, obj metav1.Object) {
+		obj.SetLabels(map[string]string{names.AgentPodLabelKey: names.AgentPodLabelValue})
+		api.Put(resource, obj)
+	}
 	f := upgrading(pod("new", "two", crashed(1)))
-	api.Put(deployments, f.deployment)
+	put(deployments, f.deployment)
 	for _, each := range f.sets {
-		api.Put(sets, each)
+		put(sets, each)
 	}
 	for _, each := range f.pods {
-		api.Put(pods, each)
+		put(pods, each)
 	}
-	cfg, err := kube.RESTConfig(api.Kubeconfig(t, "agent"), "", "fleet-agent/test")
+	cfg, err := clientconfig.ForProcess(api.Kubeconfig(t, "agent"), "", "fleet-agent/test")
 	require.NoError(t, err)
 	client, err := kubernetes.NewForConfig(cfg)
 	require.NoError(t, err)
@@ -47,7 +52,7 @@ func TestAnUpgradeIsWatched(t *testing.T) {
 		require.Eventually(t, func() bool { s := report.Status(); return s != nil && s.Reason == reason }, soon, 5*time.Millisecond)
 	}
 	reported("CrashLoop")
-	api.Put(pods, pod("new", "two", crashed(3)))
+	put(pods, pod("new", "two", crashed(3)))
 	reported("TakenBack")
 	var live appsv1.Deployment
 	require.True(t, api.Get(deployments, namespace, names.AgentDeployment, &live))

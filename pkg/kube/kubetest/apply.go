@@ -11,9 +11,9 @@ import (
 
 // apply serves a forced server-side apply. There is no schema, so all lists are atomic.
 func (s *Server) apply(w http.ResponseWriter, r *http.Request, to target) {
-	desired, err := readObject(r)
+	desired, err := decode(to.Body)
 	if err != nil {
-		writeStatus(w, http.StatusBadRequest, metav1.StatusReasonBadRequest, err.Error())
+		Fail(w, http.StatusBadRequest, metav1.StatusReasonBadRequest, err.Error())
 		return
 	}
 	existing := s.store.objects[idOf(to)]
@@ -26,7 +26,7 @@ func (s *Server) apply(w http.ResponseWriter, r *http.Request, to target) {
 	merged, err := manager.Apply(live, desired, r.URL.Query().Get("fieldManager"), true)
 	switch {
 	case err != nil:
-		writeStatus(w, http.StatusBadRequest, metav1.StatusReasonBadRequest, err.Error())
+		Fail(w, http.StatusBadRequest, metav1.StatusReasonBadRequest, err.Error())
 	case existing != nil:
 		s.write(w, to, existing, merged.(*unstructured.Unstructured))
 	default:

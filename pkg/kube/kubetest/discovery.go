@@ -67,14 +67,10 @@ func writeJSON(w http.ResponseWriter, code int, body any) {
 	_ = json.NewEncoder(w).Encode(body)
 }
 
-func writeStatus(w http.ResponseWriter, code int, reason metav1.StatusReason, message string) {
+// Fail answers with an error of the API, for use in Intercept.
+func Fail(w http.ResponseWriter, code int, reason metav1.StatusReason, message string) {
 	writeJSON(w, code, metav1.Status{
 		TypeMeta: metav1.TypeMeta{Kind: "Status", APIVersion: "v1"},
 		Status:   metav1.StatusFailure, Code: int32(code), Reason: reason, Message: message,
 	})
-}
-
-// Fail answers with an error of the API, for use in Intercept.
-func Fail(w http.ResponseWriter, code int, reason metav1.StatusReason, message string) {
-	writeStatus(w, code, reason, message)
 }

@@ -2,13 +2,11 @@ package kubetest
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strconv"
-	"strings"
 
+	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/fields"
@@ -20,8 +18,7 @@ import (
 )
 
 func (s *Server) serveObjects(w http.ResponseWriter, r *http.Request, to target) {
-	verb := to.verb(r)
-	if verb == "watch" {
+	if to.Verb == "watch" {
 		s.watch(w, r, to)
 		return
 	}
@@ -31,32 +28,31 @@ func (s *Server) serveObjects(w http.ResponseWriter, r *http.Request, to target)
 		s.apply(w, r, to)
 		return
 	}
-	switch verb {
+	switch to.Verb {
 	case "list":
 		s.list(w, r, to)
 	case "create":
-		s.create(w, r, to)
+		s.create(w, to)
 	default:
 		existing := s.store.objects[idOf(to)]
 		if existing == nil {
-			writeStatus(w, http.StatusNotFound, metav1.StatusReasonNotFound, fmt.Sprintf("%s %q not found", to.kind.Resource, to.name))
+			Fail(w, http.StatusNotFound, metav1.StatusReasonNotFound, fmt.Sprintf("%s %q not found", to.kind.Resource, to.Name))
 			return
 		}
-		s.existing(w, r, to, verb, existing)
+		s.existing(w, to, existing)
 	}
 }
 
-func (s *Server) existing(w http.ResponseWriter, r *http.Request, to target, verb string, obj *unstructured.Unstructured) {
-	switch verb {
+func (s *Server) existing(w http.ResponseWriter, to target, obj *unstructured.Unstructured) {
+	switch to.Verb {
 	case "get":
 		writeJSON(w, http.StatusOK, obj)
 	case "update":
-		s.update(w, r, to, obj)
+		s.update(w, to, obj)
 	case "patch":
-		s.patch(w, r, to, obj)
+		s.patch(w, to, obj)
 	case "delete":
-		writeJSON(w, http.StatusOK, s.store.remove(idOf(to)))
-		s.announce()
+		s.delete(w, to, obj)
 	}
 }
 
@@ -70,13 +66,13 @@ func filterOf(r *http.Request, to target) (filter, error) {
 	if err != nil {
 		return filter{}, err
 	}
-	return filter{group: to.kind.Group, resource: to.kind.Resource, namespace: to.namespace, labels: byLabel, fields: byField}, nil
+	return filter{group: to.kind.Group, resource: to.kind.Resource, namespace: to.Namespace, labels: byLabel, fields: byField}, nil
 }
 
 func (s *Server) list(w http.ResponseWriter, r *http.Request, to target) {
 	wanted, err := filterOf(r, to)
 	if err != nil {
-		writeStatus(w, http.StatusBadRequest, metav1.StatusReasonBadRequest, err.Error())
+		Fail(w, http.StatusBadRequest, metav1.StatusReasonBadRequest, err.Error())
 		return
 	}
 	items := []any{}
@@ -93,32 +89,32 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request, to target) {
 	})
 }
 
-func (s *Server) create(w http.ResponseWriter, r *http.Request, to target) {
-	obj, err := readObject(r)
+func (s *Server) create(w http.ResponseWriter, to target) {
+	obj, err := decode(to.Body)
 	if err != nil {
-		writeStatus(w, http.StatusBadRequest, metav1.StatusReasonBadRequest, err.Error())
+		Fail(w, http.StatusBadRequest, metav1.StatusReasonBadRequest, err.Error())
 		return
 	}
-	to.name = obj.GetName()
+	to.Name = obj.GetName()
 	if s.store.objects[idOf(to)] != nil {
-		writeStatus(w, http.StatusConflict, metav1.StatusReasonAlreadyExists, to.name+" already exists")
+		Fail(w, http.StatusConflict, metav1.StatusReasonAlreadyExists, to.Name+" already exists")
 		return
 	}
 	writeJSON(w, http.StatusCreated, s.store.put(idOf(to), obj))
 	s.announce()
 }
 
-func (s *Server) update(w http.ResponseWriter, r *http.Request, to target, existing *unstructured.Unstructured) {
-	obj, err := readObject(r)
+func (s *Server) update(w http.ResponseWriter, to target, existing *unstructured.Unstructured) {
+	obj, err := decode(to.Body)
 	if err != nil {
-		writeStatus(w, http.StatusBadRequest, metav1.StatusReasonBadRequest, err.Error())
+		Fail(w, http.StatusBadRequest, metav1.StatusReasonBadRequest, err.Error())
 		return
 	}
 	if version := obj.GetResourceVersion(); version != "" && version != existing.GetResourceVersion() {
 		writeConflict(w)
 		return
 	}
-	if to.subresource == "status" {
+	if to.Subresource == "status" {
 		status := obj.Object["status"]
 		obj = existing.DeepCopy()
 		obj.Object["status"] = status
@@ -126,19 +122,10 @@ func (s *Server) update(w http.ResponseWriter, r *http.Request, to target, exist
 	s.write(w, to, existing, obj)
 }
 
-func (s *Server) patch(w http.ResponseWriter, r *http.Request, to target, existing *unstructured.Unstructured) {
-	body, err := io.ReadAll(r.Body)
+func (s *Server) patch(w http.ResponseWriter, to target, existing *unstructured.Unstructured) {
+	patched, err := applyPatch(to, existing)
 	if err != nil {
-		writeStatus(w, http.StatusBadRequest, metav1.StatusReasonBadRequest, err.Error())
-		return
-	}
-	patched, err := applyPatch(types.PatchType(r.Header.Get("Content-Type")), to.kind, existing, body)
-	if err != nil {
-		writeStatus(w, http.StatusUnprocessableEntity, metav1.StatusReasonInvalid, err.Error())
-		return
-	}
-	if patched.GetResourceVersion() != existing.GetResourceVersion() {
-		writeStatus(w, http.StatusConflict, metav1.StatusReasonConflict, "the patch is for another resource version")
+		Fail(w, http.StatusUnprocessableEntity, metav1.StatusReasonInvalid, err.Error())
 		return
 	}
 	if patched.GetResourceVersion() != existing.GetResourceVersion() { // a patch that names a version is for that one
@@ -149,7 +136,7 @@ func (s *Server) patch(w http.ResponseWriter, r *http.Request, to target, existi
 }
 
 func writeConflict(w http.ResponseWriter) {
-	writeStatus(w, http.StatusConflict, metav1.StatusReasonConflict,
+	Fail(w, http.StatusConflict, metav1.StatusReasonConflict,
 		"the object has been modified; please apply your changes to the latest version and try again")
 }
 
@@ -157,7 +144,7 @@ func writeConflict(w http.ResponseWriter) {
 // finalizer of a deleted object ends it.
 func (s *Server) write(w http.ResponseWriter, to target, existing, obj *unstructured.Unstructured) {
 	if fmt.Sprint(existing.Object["roleRef"]) != fmt.Sprint(obj.Object["roleRef"]) {
-		writeStatus(w, http.StatusUnprocessableEntity, metav1.StatusReasonInvalid, "roleRef: cannot change roleRef")
+		Fail(w, http.StatusUnprocessableEntity, metav1.StatusReasonInvalid, "roleRef: cannot change roleRef")
 		return
 	}
 	obj.SetResourceVersion(existing.GetResourceVersion())
@@ -179,69 +166,51 @@ func same(a, b *unstructured.Unstructured) bool {
 	return err1 == nil && err2 == nil && string(left) == string(right)
 }
 
-func readObject(r *http.Request) (*unstructured.Unstructured, error) {
-	body, err := io.ReadAll(r.Body)
-	if err != nil {
-		return nil, err
-	}
+func decode(body []byte) (*unstructured.Unstructured, error) {
 	obj := &unstructured.Unstructured{}
-	if !strings.Contains(r.Header.Get("Content-Type"), "protobuf") {
-		return obj, json.Unmarshal(body, &obj.Object)
-	}
-	// client-go's typed clients speak protobuf.
-	typed, kind, err := scheme.Codecs.UniversalDeserializer().Decode(body, nil, nil)
-	if err != nil {
-		return nil, err
-	}
-	obj.Object, err = runtime.DefaultUnstructuredConverter.ToUnstructured(typed)
-	obj.SetGroupVersionKind(*kind)
-	return obj, err
+	return obj, json.Unmarshal(body, &obj.Object)
 }
 
-func applyPatch(style types.PatchType, kind Kind, existing *unstructured.Unstructured, patch []byte) (*unstructured.Unstructured, error) {
-	original, err := json.Marshal(existing)
+func applyPatch(to target, existing *unstructured.Unstructured) (*unstructured.Unstructured, error) {
+	doc, err := json.Marshal(existing)
 	if err != nil {
 		return nil, err
 	}
-	out := &unstructured.Unstructured{}
-	switch style {
+	switch types.PatchType(to.ContentType) {
 	case types.StrategicMergePatchType:
-		typed, err := scheme.Scheme.New(kind.GroupVersionKind)
-		if err != nil {
-			return nil, err
+		var typed runtime.Object
+		if typed, err = scheme.Scheme.New(to.kind.GroupVersionKind); err == nil {
+			doc, err = strategicpatch.StrategicMergePatch(doc, to.Body, typed)
 		}
-		merged, err := strategicpatch.StrategicMergePatch(original, patch, typed)
-		if err != nil {
-			return nil, err
-		}
-		return out, json.Unmarshal(merged, &out.Object)
 	case types.MergePatchType:
-		var changes map[string]any
-		if err := errors.Join(json.Unmarshal(original, &out.Object), json.Unmarshal(patch, &changes)); err != nil {
-			return nil, err
+		doc, err = jsonpatch.MergePatch(doc, to.Body)
+	case types.JSONPatchType:
+		var patch jsonpatch.Patch
+		if patch, err = jsonpatch.DecodePatch(to.Body); err == nil {
+			doc, err = patch.Apply(doc)
 		}
-		out.Object = mergePatch(out.Object, changes)
-		return out, nil
+	default:
+		err = fmt.Errorf("patch type %s is not supported here", to.ContentType)
 	}
-	return nil, fmt.Errorf("patch type %s is not supported here", style)
+	if err != nil {
+		return nil, err
+	}
+	return decode(doc)
 }
 
-// mergePatch is RFC 7386.
-func mergePatch(into, patch map[string]any) map[string]any {
-	if into == nil {
-		into = map[string]any{}
+func (s *Server) delete(w http.ResponseWriter, to target, existing *unstructured.Unstructured) {
+	var options metav1.DeleteOptions
+	if err := json.Unmarshal(to.Body, &options); err != nil && len(to.Body) > 0 {
+		Fail(w, http.StatusBadRequest, metav1.StatusReasonBadRequest, err.Error())
+		return
 	}
-	for key, value := range patch {
-		nested, isMap := value.(map[string]any)
-		switch {
-		case value == nil:
-			delete(into, key)
-		case isMap:
-			below, _ := into[key].(map[string]any)
-			into[key] = mergePatch(below, nested)
-		default:
-			into[key] = value
-		}
+	switch p := options.Preconditions; {
+	case p != nil && p.UID != nil && *p.UID != existing.GetUID():
+		Fail(w, http.StatusConflict, metav1.StatusReasonConflict, "Precondition failed: UID in precondition: "+string(*p.UID))
+	case p != nil && p.ResourceVersion != nil && *p.ResourceVersion != existing.GetResourceVersion():
+		writeConflict(w)
+	default:
+		writeJSON(w, http.StatusOK, s.store.remove(idOf(to)))
+		s.announce()
 	}
-	return into
 }

@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 
@@ -117,7 +116,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	target, ok := s.route(r)
 	if !ok {
-		writeStatus(w, http.StatusNotFound, "NotFound", "the server could not find the requested resource")
+		Fail(w, http.StatusNotFound, "NotFound", "the server could not find the requested resource")
 		return
 	}
 	s.record(r, target)
@@ -129,7 +128,7 @@ func (s *Server) record(r *http.Request, to target) {
 	s.lock.Lock()
 	defer s.lock.Unlock()
 	s.requests = append(s.requests, Request{
-		Verb:          to.verb(r),
+		Verb:          to.Verb,
 		Path:          r.URL.Path,
 		LabelSelector: query.Get("labelSelector"),
 		FieldSelector: query.Get("fieldSelector"),
@@ -137,61 +136,17 @@ func (s *Server) record(r *http.Request, to target) {
 	})
 }
 
-// target is what a path points to.
+// target is a call with the kind that serves it.
 type target struct {
-	kind                         Kind
-	namespace, name, subresource string
+	Call
+	kind Kind
 }
 
-func (t target) verb(r *http.Request) string {
-	switch {
-	case r.Method == http.MethodPost:
-		return "create"
-	case r.Method == http.MethodPut:
-		return "update"
-	case r.Method == http.MethodPatch:
-		return "patch"
-	case r.Method == http.MethodDelete:
-		return "delete"
-	case t.name != "":
-		return "get"
-	case isWatch(r):
-		return "watch"
-	}
-	return "list"
-}
-
-func isWatch(r *http.Request) bool {
-	value := r.URL.Query().Get("watch")
-	return value == "true" || value == "1"
-}
-
-// route reads /api/v1/… and /apis/<group>/<version>/….
 func (s *Server) route(r *http.Request) (target, bool) {
-	parts := strings.Split(strings.Trim(r.URL.Path, "/"), "/")
-	var gv schema.GroupVersion
-	switch {
-	case len(parts) > 2 && parts[0] == "api":
-		gv, parts = schema.GroupVersion{Version: parts[1]}, parts[2:]
-	case len(parts) > 3 && parts[0] == "apis":
-		gv, parts = schema.GroupVersion{Group: parts[1], Version: parts[2]}, parts[3:]
-	default:
-		return target{}, false
-	}
-	var to target
-	if len(parts) > 2 && parts[0] == "namespaces" {
-		to.namespace, parts = parts[1], parts[2:]
-	}
+	call, ok := ParseCall(r)
 	for _, kind := range s.kinds {
-		if kind.GroupVersion() == gv && kind.Resource == parts[0] {
-			to.kind = kind
-			if len(parts) > 1 {
-				to.name = parts[1]
-			}
-			if len(parts) > 2 {
-				to.subresource = parts[2]
-			}
-			return to, true
+		if kind.GroupVersion().String() == call.apiVersion && kind.Group+"/"+kind.Resource == call.Resource {
+			return target{call, kind}, ok
 		}
 	}
 	return target{}, false

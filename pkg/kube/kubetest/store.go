@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 )
 
@@ -31,7 +32,7 @@ func newStore() store {
 }
 
 func idOf(to target) objectID {
-	return objectID{to.kind.Group, to.kind.Resource, to.namespace, to.name}
+	return objectID{to.kind.Group, to.kind.Resource, to.Namespace, to.Name}
 }
 
 // put stores obj as the next revision; UID and creation time stay what they were.
@@ -94,4 +95,64 @@ func (f filter) matches(obj *unstructured.Unstructured) bool {
 	kind, _, _ := unstructured.NestedString(obj.Object, "type")
 	set := fields.Set{"metadata.name": obj.GetName(), "metadata.namespace": obj.GetNamespace(), "type": kind}
 	return f.labels.Matches(labels.Set(obj.GetLabels())) && f.fields.Matches(set)
+}
+
+// Put stores an object directly, as another client would have, and returns it as stored. Its kind must be set.
+func (s *Server) Put(obj runtime.Object) *unstructured.Unstructured { return s.PutWithUID(obj, "") }
+
+// PutWithUID is Put, but a new object gets this UID and keeps its generation.
+func (s *Server) PutWithUID(obj runtime.Object, uid types.UID) *unstructured.Unstructured {
+	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(obj)
+	if err != nil {
+		panic(err)
+	}
+	stored := &unstructured.Unstructured{Object: content}
+	s.lock.Lock()
+	defer s.lock.Unlock()
+	defer s.announce()
+	id := s.mustID(stored.GetKind(), stored.GetNamespace(), stored.GetName())
+	isNew := s.store.objects[id] == nil
+	s.store.put(id, stored)
+	if isNew && uid != "" {
+		s.store.objects[id].SetUID(uid)
+		s.store.objects[id].SetGeneration(stored.GetGeneration())
+	}
+	return s.store.objects[id].DeepCopy()
+}
+
+// Object is a stored object, nil if there is none.
+func (s *Server) Object(kind, namespace, name string) *unstructured.Unstructured {
+	s.lock.Lock()
+	defer s.lock.Unlock()
+	return s.store.objects[s.mustID(kind, namespace, name)].DeepCopy()
+}
+
+// Remove deletes an object past the API.
+func (s *Server) Remove(kind, namespace, name string) {
+	s.lock.Lock()
+	defer s.lock.Unlock()
+	s.store.remove(s.mustID(kind, namespace, name))
+	s.announce()
+}
+
+// Names are namespace/name of all objects of a kind.
+func (s *Server) Names(kind string) []string {
+	s.lock.Lock()
+	defer s.lock.Unlock()
+	names := []string{}
+	for _, obj := range s.store.objects {
+		if obj.GetKind() == kind {
+			names = append(names, obj.GetNamespace()+"/"+obj.GetName())
+		}
+	}
+	return names
+}
+
+func (s *Server) mustID(kind, namespace, name string) objectID {
+	for _, known := range s.kinds {
+		if known.Kind == kind {
+			return objectID{known.Group, known.Resource, namespace, name}
+		}
+	}
+	panic(fmt.Sprintf("kind %s is not served", kind))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"testing"
 	"time"
@@ -53,4 +54,11 @@ func Main(m *testing.M, options ...goleak.Option) {
 	klog.LogToStderr(false)
 	klog.SetOutput(io.Discard)
 	goleak.VerifyTestMain(m, options...)
+}
+
+// ClosedURL is the address of a server that the test has shut down.
+func ClosedURL() string {
+	server := httptest.NewTLSServer(nil)
+	server.Close()
+	return server.URL
 }

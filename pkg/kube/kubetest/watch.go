@@ -24,7 +24,7 @@ func (s *Server) announce() {
 func (s *Server) watch(w http.ResponseWriter, r *http.Request, to target) {
 	wanted, err := filterOf(r, to)
 	if err != nil {
-		writeStatus(w, http.StatusBadRequest, metav1.StatusReasonBadRequest, err.Error())
+		Fail(w, http.StatusBadRequest, metav1.StatusReasonBadRequest, err.Error())
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")

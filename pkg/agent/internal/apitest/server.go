@@ -1,33 +1,37 @@
+// Package apitest puts TLS and fault injection in front of the API server of pkg/kube/kubetest, for the agent's tests.
 package apitest
 
 import (
+	"cmp"
 	"encoding/json"
 	"encoding/pem"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	appsv1 "k8s.io/api/apps/v1"
-	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/uuid"
 	"k8s.io/client-go/kubernetes"
 
-	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
+	"github.com/rancher/fleet/pkg/kube/kubetest"
 )
+
+// Call is a parsed request.
+type Call = kubetest.Call
 
 // Drop, as the result of a Guard, cuts the connection without an answer.
 const Drop = -1
@@ -39,13 +43,9 @@ type Guard func(Call) int
 // Server is an API server in memory.
 type Server struct {
 	http *httptest.Server
+	api  *kubetest.Server
 
-	mu      sync.Mutex
-	rv      int64
-	objects map[string]*unstructured.Unstructured
-	events  []event
-	// moved is closed and replaced whenever there is a new event.
-	moved  chan struct{}
+	mu     sync.Mutex
 	calls  []Call
 	guards map[string]Guard
 	order  []string
@@ -53,17 +53,10 @@ type Server struct {
 	served map[string]metav1.APIResourceList
 }
 
-type event struct {
-	rv     int64
-	kind   string
-	key    string
-	object *unstructured.Unstructured
-}
-
 // New starts a server that ends with the test.
 func New(t testing.TB) *Server {
 	t.Helper()
-	s := &Server{objects: map[string]*unstructured.Unstructured{}, moved: make(chan struct{}), guards: map[string]Guard{},
+	s := &Server{api: kubetest.New(t, kinds...), guards: map[string]Guard{},
 		served: map[string]metav1.APIResourceList{}}
 	s.http = httptest.NewUnstartedServer(http.HandlerFunc(s.serve))
 	// HTTP/1.1: a cut connection then concerns one call.
@@ -87,17 +80,17 @@ func (s *Server) CA() []byte {
 // Kubeconfig is a file that leads to the server.
 func (s *Server) Kubeconfig(t testing.TB, token string) string {
 	t.Helper()
-	data, err := kube.BuildKubeconfig(s.URL(), s.CA(), token, "")
+	data, err := clientconfig.BuildKubeconfig(s.URL(), s.CA(), token, "")
 	require.NoError(t, err)
 	path := filepath.Join(t.TempDir(), "kubeconfig")
-	require.NoError(t, writeFile(path, data))
+	require.NoError(t, os.WriteFile(path, data, 0o600))
 	return path
 }
 
 // Client is a client of the server, whose connections end with the test.
 func (s *Server) Client(t testing.TB, token string) kubernetes.Interface {
 	t.Helper()
-	cfg, err := kube.RESTConfig(s.Kubeconfig(t, token), "", "apitest")
+	cfg, err := clientconfig.ForProcess(s.Kubeconfig(t, token), "", "apitest")
 	require.NoError(t, err)
 	client, err := kubernetes.NewForConfig(cfg)
 	require.NoError(t, err)
@@ -158,114 +151,6 @@ func (s *Server) Calls(match func(Call) bool) []Call {
 	return out
 }
 
-// Put makes or replaces an object, as somebody else would. resource is "group/resource", with an empty group for core.
-// It panics where the object cannot be encoded, since it is also called outside of a test's goroutine.
-func (s *Server) Put(resource string, object any) {
-	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(object)
-	if err != nil {
-		panic(err)
-	}
-	u := &unstructured.Unstructured{Object: content}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	k := key(resource, u.GetNamespace(), u.GetName())
-	if old := s.objects[k]; old != nil {
-		u.SetUID(old.GetUID())
-	}
-	s.store(k, u)
-}
-
-// Remove deletes an object, as somebody else would.
-func (s *Server) Remove(resource, namespace, name string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.remove(key(resource, namespace, name))
-}
-
-// Get decodes an object into out, and says whether it is there.
-func (s *Server) Get(resource, namespace, name string, out any) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	u := s.objects[key(resource, namespace, name)]
-	if u == nil {
-		return false
-	}
-	if out == nil {
-		return true
-	}
-	return runtime.DefaultUnstructuredConverter.FromUnstructured(u.DeepCopy().Object, out) == nil
-}
-
-// Names are those of a resource in a namespace, sorted.
-func (s *Server) Names(resource, namespace string) []string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	var out []string
-	for k, u := range s.objects {
-		if k == key(resource, namespace, u.GetName()) {
-			out = append(out, u.GetName())
-		}
-	}
-	slices.Sort(out)
-	return out
-}
-
-func key(resource, namespace, name string) string { return resource + "|" + namespace + "|" + name }
-
-// kinds are those of the resources that the agent lists or watches, or that tests put.
-var kinds = map[string]schema.GroupVersionKind{
-	"/secrets":                             corev1.SchemeGroupVersion.WithKind("Secret"),
-	"/configmaps":                          corev1.SchemeGroupVersion.WithKind("ConfigMap"),
-	"/namespaces":                          corev1.SchemeGroupVersion.WithKind("Namespace"),
-	"/pods":                                corev1.SchemeGroupVersion.WithKind("Pod"),
-	"/events":                              corev1.SchemeGroupVersion.WithKind("Event"),
-	"apps/deployments":                     appsv1.SchemeGroupVersion.WithKind("Deployment"),
-	"apps/replicasets":                     appsv1.SchemeGroupVersion.WithKind("ReplicaSet"),
-	"coordination.k8s.io/leases":           coordinationv1.SchemeGroupVersion.WithKind("Lease"),
-	"fleet.cattle.io/clusters":             fleet.SchemeGroupVersion.WithKind("Cluster"),
-	"fleet.cattle.io/clusterregistrations": fleet.SchemeGroupVersion.WithKind("ClusterRegistration"),
-	"fleet.cattle.io/contents":             fleet.SchemeGroupVersion.WithKind("Content"),
-	"fleet.cattle.io/bundledeployments":    fleet.SchemeGroupVersion.WithKind("BundleDeployment"),
-}
-
-func kindOf(resource string) string { return kinds[resource].Kind }
-
-// store and remove are called with the lock held.
-func (s *Server) store(k string, u *unstructured.Unstructured) {
-	if resource, _, _ := strings.Cut(k, "|"); u.GetKind() == "" {
-		u.SetGroupVersionKind(kinds[resource])
-	}
-	kind := "MODIFIED"
-	if s.objects[k] == nil {
-		kind = "ADDED"
-	}
-	if u.GetUID() == "" {
-		u.SetUID(types.UID(uuid.NewUUID()))
-	}
-	s.rv++
-	u.SetResourceVersion(strconv.FormatInt(s.rv, 10))
-	s.objects[k] = u
-	s.publish(kind, k, u)
-}
-
-func (s *Server) remove(k string) {
-	u := s.objects[k]
-	if u == nil {
-		return
-	}
-	delete(s.objects, k)
-	s.rv++
-	gone := u.DeepCopy()
-	gone.SetResourceVersion(strconv.FormatInt(s.rv, 10))
-	s.publish("DELETED", k, gone)
-}
-
-func (s *Server) publish(kind, k string, u *unstructured.Unstructured) {
-	s.events = append(s.events, event{rv: s.rv, kind: kind, key: k, object: u.DeepCopy()})
-	close(s.moved)
-	s.moved = make(chan struct{})
-}
-
 func answer(w http.ResponseWriter, code int, body any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
@@ -276,4 +161,109 @@ func fail(w http.ResponseWriter, err *apierrors.StatusError) {
 	status := err.Status()
 	status.TypeMeta = metav1.TypeMeta{Kind: "Status", APIVersion: "v1"}
 	answer(w, int(status.Code), status)
+}
+
+func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
+	call, ok := kubetest.ParseCall(r)
+	if !ok {
+		if !s.discover(w, r.URL.Path) {
+			http.NotFound(w, r)
+		}
+		return
+	}
+	guards, after := s.note(call)
+	for _, guard := range guards {
+		switch code := guard(call); code {
+		case 0:
+		case Drop:
+			panic(http.ErrAbortHandler)
+		case -http.StatusForbidden, -http.StatusNotFound:
+			http.Error(w, "<html>a proxy</html>", -code)
+			return
+		default:
+			refuse(w, call, code)
+			return
+		}
+	}
+	s.api.ServeHTTP(w, r)
+	if after != nil && call.Verb != "watch" {
+		after(call)
+	}
+}
+
+func (s *Server) note(call Call) ([]Guard, func(Call)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.calls = append(s.calls, call)
+	var guards []Guard
+	for _, name := range s.order {
+		if guard := s.guards[name]; guard != nil {
+			guards = append(guards, guard)
+		}
+	}
+	return guards, s.after
+}
+
+func refuse(w http.ResponseWriter, call Call, code int) {
+	group, name, _ := strings.Cut(call.Resource, "/")
+	resource := schema.GroupResource{Group: group, Resource: name}
+	switch code {
+	case http.StatusUnauthorized:
+		fail(w, apierrors.NewUnauthorized("Unauthorized"))
+	case http.StatusForbidden:
+		fail(w, apierrors.NewForbidden(resource, call.Name, fmt.Errorf("not allowed to %s", call.Verb)))
+	case http.StatusNotFound:
+		fail(w, apierrors.NewNotFound(resource, call.Name))
+	default:
+		fail(w, apierrors.NewGenericServerResponse(code, call.Verb, resource, call.Name, "refused by the test", 0, false))
+	}
+}
+
+var kinds = append(kubetest.HubKinds(),
+	kubetest.Kind{GroupVersionKind: corev1.SchemeGroupVersion.WithKind("Pod"), Resource: "pods", Namespaced: true},
+	kubetest.Kind{GroupVersionKind: corev1.SchemeGroupVersion.WithKind("Event"), Resource: "events", Namespaced: true},
+	kubetest.Kind{GroupVersionKind: appsv1.SchemeGroupVersion.WithKind("ReplicaSet"), Resource: "replicasets", Namespaced: true},
+)
+
+// kindOf resolves "group/resource", where the core group is empty.
+func kindOf(resource string) schema.GroupVersionKind {
+	for _, kind := range kinds {
+		if kind.Group+"/"+kind.Resource == resource {
+			return kind.GroupVersionKind
+		}
+	}
+	panic("resource " + resource + " is not served")
+}
+
+// Put creates or replaces an object, as another client would.
+func (s *Server) Put(resource string, object any) {
+	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(object)
+	if err != nil {
+		panic(err) // it may run outside the test's goroutine
+	}
+	u := &unstructured.Unstructured{Object: content}
+	u.SetGroupVersionKind(kindOf(resource))
+	s.api.PutWithUID(u, cmp.Or(u.GetUID(), uuid.NewUUID()))
+}
+
+// Remove deletes an object, as another client would.
+func (s *Server) Remove(resource, namespace, name string) {
+	s.api.Remove(kindOf(resource).Kind, namespace, name)
+}
+
+// Get reports whether an object exists, and decodes it into out unless that is nil.
+func (s *Server) Get(resource, namespace, name string, out any) bool {
+	u := s.api.Object(kindOf(resource).Kind, namespace, name)
+	return u != nil && (out == nil || runtime.DefaultUnstructuredConverter.FromUnstructured(u.Object, out) == nil)
+}
+
+// Names are those of a resource in a namespace, sorted.
+func (s *Server) Names(resource, namespace string) (out []string) {
+	for _, key := range s.api.Names(kindOf(resource).Kind) {
+		if name, ok := strings.CutPrefix(key, namespace+"/"); ok {
+			out = append(out, name)
+		}
+	}
+	slices.Sort(out)
+	return out
 }

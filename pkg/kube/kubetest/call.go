@@ -1,11 +1,10 @@
-package apitest
+package kubetest
 
 import (
 	"bytes"
 	"encoding/json"
 	"io"
 	"net/http"
-	"os"
 	"strings"
 
 	"k8s.io/client-go/kubernetes/scheme"
@@ -32,7 +31,8 @@ func (c Call) Writes() bool {
 // On says whether the call is that verb on that resource.
 func (c Call) On(verb, resource string) bool { return c.Verb == verb && c.Resource == resource }
 
-func parse(r *http.Request) (Call, bool) {
+// ParseCall parses a request for a resource, and returns false for any other. The body can be read again afterwards.
+func ParseCall(r *http.Request) (Call, bool) {
 	c := Call{
 		Token:         strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer "),
 		UserAgent:     r.UserAgent(),
@@ -60,6 +60,7 @@ func parse(r *http.Request) (Call, bool) {
 	}
 	c.Verb = verb(r, c.Name)
 	body, _ := io.ReadAll(r.Body)
+	r.Body = io.NopCloser(bytes.NewReader(body))
 	c.Body = asJSON(body)
 	return c, c.Verb != ""
 }
@@ -84,7 +85,7 @@ func asJSON(body []byte) []byte {
 func verb(r *http.Request, name string) string {
 	switch r.Method {
 	case http.MethodGet:
-		if watch := r.URL.Query().Get("watch"); watch == "true" || watch == "1" {
+		if IsWatch(r) {
 			return "watch"
 		}
 		if name == "" {
@@ -102,5 +103,3 @@ func verb(r *http.Request, name string) string {
 	}
 	return ""
 }
-
-func writeFile(path string, data []byte) error { return os.WriteFile(path, data, 0o600) }
