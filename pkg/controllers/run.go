@@ -21,7 +21,8 @@ import (
 	"k8s.io/utils/clock"
 
 	"github.com/rancher/fleet/pkg/agentmanifest"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientfactory"
+	"github.com/rancher/fleet/pkg/kube/process"
 	"github.com/rancher/fleet/pkg/names"
 )
 
@@ -29,7 +30,7 @@ import (
 type Options struct {
 	Config   *rest.Config
 	Names    names.Namespaces
-	Election kube.Election
+	Election process.Election
 	// Version is the hub's own, by which it knows its configuration.
 	Version string
 	// Settings are those of all agents that come from the hub's environment; the configuration adds the rest.
@@ -54,7 +55,7 @@ func Run(ctx context.Context, o Options) error {
 		o.Clock = clock.RealClock{}
 	}
 	if o.Registry == nil {
-		o.Registry = kube.NewRegistry()
+		o.Registry = process.NewRegistry()
 	}
 	clients, err := kubernetes.NewForConfig(o.Config)
 	if err != nil {
@@ -63,7 +64,7 @@ func Run(ctx context.Context, o Options) error {
 	var leads, started atomic.Bool
 	stop := serve(ctx, o, &leads, &started)
 	defer stop()
-	return kube.Lead(ctx, clients, o.Election, func(ctx context.Context) error {
+	return process.Lead(ctx, clients, o.Election, func(ctx context.Context) error {
 		leads.Store(true)
 		logrus.WithFields(logrus.Fields{"namespace": o.Names.System, "identity": o.Election.Identity}).Info("This hub leads")
 		return lead(ctx, o, &started)
@@ -73,8 +74,8 @@ func Run(ctx context.Context, o Options) error {
 // serve runs the metrics and health endpoints; the returned function waits until they have ended.
 func serve(ctx context.Context, o Options, leads, started *atomic.Bool) func() {
 	ctx, cancel := context.WithCancel(ctx)
-	endpoints := kube.Endpoints{
-		MetricsAddress: o.MetricsAddress, Metrics: kube.MetricsHandler(o.Registry),
+	endpoints := process.Endpoints{
+		MetricsAddress: o.MetricsAddress, Metrics: process.MetricsHandler(o.Registry),
 		HealthAddress: o.HealthAddress, Health: healthHandler(leads, started),
 	}
 	var serving sync.WaitGroup
@@ -85,7 +86,7 @@ func serve(ctx context.Context, o Options, leads, started *atomic.Bool) func() {
 // healthHandler calls a standby ready: it stands by, which is all that is asked of it. A leader is ready once its caches
 // are filled.
 func healthHandler(leads, started *atomic.Bool) http.Handler {
-	return kube.HealthHandler(kube.Checks{}, kube.Checks{"controllers": func() error {
+	return process.HealthHandler(process.Checks{}, process.Checks{"controllers": func() error {
 		if leads.Load() && !started.Load() {
 			return errors.New("it waits for its configuration, or fills its caches")
 		}
@@ -94,7 +95,7 @@ func healthHandler(leads, started *atomic.Bool) http.Handler {
 }
 
 func lead(ctx context.Context, o Options, started *atomic.Bool) error {
-	hub, err := kube.NewHub(ctx, o.Config, kube.HubOptions{SystemNamespace: o.Names.System, UserAgent: o.Config.UserAgent, KindWorkers: o.Workers})
+	hub, err := clientfactory.NewHub(ctx, o.Config, clientfactory.HubOptions{SystemNamespace: o.Names.System, UserAgent: o.Config.UserAgent, KindWorkers: o.Workers})
 	if err != nil {
 		return err
 	}
@@ -123,7 +124,7 @@ func lead(ctx context.Context, o Options, started *atomic.Bool) error {
 	return nil
 }
 
-func hubUID(ctx context.Context, hub *kube.Hub) (string, error) {
+func hubUID(ctx context.Context, hub *clientfactory.Hub) (string, error) {
 	ns, err := hub.Clients.CoreV1().Namespaces().Get(ctx, metav1.NamespaceSystem, metav1.GetOptions{})
 	if err != nil {
 		return "", fmt.Errorf("reading the UID of namespace %s, by which agents know this hub: %w", metav1.NamespaceSystem, err)

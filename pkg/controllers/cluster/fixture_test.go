@@ -114,7 +114,7 @@ func newHub(t *testing.T) *hub {
 		own:           &metav1.PartialObjectMetadata{},
 	}
 	h.handler = newHandler(Deps{
-		Clusters: h.clusters, Registrations: h.registrations, Tokens: h.tokens, Bundles: h.bundles, Namespaces: h.namespaces,
+		Clusters: controllertest.OwnedStatus(t, "cluster", h.clusters), Registrations: h.registrations, Tokens: h.tokens, Bundles: h.bundles, Namespaces: h.namespaces,
 		Accounts: h.accounts, Leases: h.leases, Names: hubNames(), Clock: h.clock, Deployments: h.deployments,
 		BundleDefinition: func(context.Context) (*metav1.PartialObjectMetadata, error) {
 			return h.definition, h.fails["get definition"]

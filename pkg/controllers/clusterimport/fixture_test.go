@@ -154,7 +154,7 @@ func newHub(t *testing.T) *hub {
 		fails:    map[string]error{},
 	}
 	deps := Deps{
-		Clusters: h.clusters, Tokens: h.tokens, Bundles: h.bundles, Secrets: h.secrets, Accounts: h.accounts,
+		Clusters: controllertest.OwnedStatus(t, "clusterimport", h.clusters), Tokens: h.tokens, Bundles: h.bundles, Secrets: h.secrets, Accounts: h.accounts,
 		Config: h.source, Settings: settings, Names: hubNames(), Clock: h.clock, HubUID: hubUID,
 	}
 	h.handler = newHandler(deps)

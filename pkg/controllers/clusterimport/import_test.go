@@ -246,7 +246,7 @@ func TestAClusterThatCannotBeUsedIsExplained(t *testing.T) {
 		"UntrustedCertificate": kubeconfig(func(s string) string {
 			return regexp.MustCompile("certificate-authority-data: .*").ReplaceAllString(s, "certificate-authority-data: "+otherCA)
 		}),
-		"Unreachable":       kubeconfig(func(s string) string { return strings.Replace(s, serverOf(s), "https://127.0.0.1:1", 1) }),
+		"Unreachable":       kubeconfig(func(s string) string { return strings.Replace(s, serverOf(s), kubetest.ClosedURL(), 1) }),
 		"KubeconfigRefused": answer(http.StatusUnauthorized, metav1.StatusReasonUnauthorized),
 		"Forbidden":         answer(http.StatusForbidden, metav1.StatusReasonForbidden),
 		"ImportFailed":      answer(http.StatusTeapot, "Teapot"),

@@ -13,6 +13,7 @@ import (
 	"github.com/rancher/fleet/pkg/agentmanifest"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/kube/kubetest"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -196,7 +197,7 @@ func TestAChangedKubeconfigIsLookedInto(t *testing.T) {
 	t.Run("nowhere", func(t *testing.T) {
 		h, d := joined(t)
 		d.refuse("nothing", 0, "", "")
-		h.secrets.Add(kubeconfigSecret(map[string][]byte{keyKubeconfig: []byte(strings.Replace(string(d.kubeconfig), serverOf(string(d.kubeconfig)), "https://127.0.0.1:1", 1))}))
+		h.secrets.Add(kubeconfigSecret(map[string][]byte{keyKubeconfig: []byte(strings.Replace(string(d.kubeconfig), serverOf(string(d.kubeconfig)), kubetest.ClosedURL(), 1))}))
 		require.Error(t, h.reconcile(t.Context(), key))
 		assert.Equal(t, "Unreachable", h.imported(t).Reason)
 		h.secrets.Add(kubeconfigSecret(map[string][]byte{keyKubeconfig: d.kubeconfig}))

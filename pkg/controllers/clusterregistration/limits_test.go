@@ -210,14 +210,11 @@ func TestATokenGrantsNoMoreRequestsThanItMay(t *testing.T) {
 // The cache of the one who decides is always behind when many ask at once.
 func TestUsesAreCountedOnWhatTheAPIServerHas(t *testing.T) {
 	h := limited(t, 1, 2)
-	h.tokens.Hide(workspace, "shared")
-	stale := token(ofAPerson, func(t *fleet.ClusterRegistrationToken) { t.Spec.MaxUses = ptr.To(int32(1)) })
-	stale.ResourceVersion = h.tokens.Live(workspace, "shared").ResourceVersion
-	for i, want := range []bool{false, true} {
-		r := h.registrations.Live(workspace, fmt.Sprintf("request-%d", i))
-		full, err := h.countUse(&state{input: input{request: r, token: stale, now: now, config: h.Config.Get(), namespaces: h.Names}, decision: decision{outcome: create, cluster: cluster()}})
-		require.NoError(t, err)
-		assert.Equal(t, want, full, r.Name)
+	h.tokens.Lag = true
+	clusters := h.clusters.Len()
+	for _, name := range []string{"request-0", "request-1"} {
+		require.NoError(t, h.look(t, name))
+		assert.Equal(t, clusters+1, h.clusters.Len(), name)
 	}
 	assert.Equal(t, []string{"uid-0"}, h.tokens.Live(workspace, "shared").Status.UsedBy)
 	assert.Equal(t, reasonTokenUsedUp, grantedReason(h.registrations.Live(workspace, "request-1")))

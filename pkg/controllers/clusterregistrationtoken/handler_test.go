@@ -359,7 +359,7 @@ func TestSecretOfAnEarlierTokenIsReplacedAtOnce(t *testing.T) {
 	w.set.applied = nil
 	_, err = w.onChange("fleet-default/t", stale)
 	assert.Nil(t, w.set.applied)
-	require.ErrorContains(t, err, "made anew", "a cache that is behind must not undo it")
+	require.ErrorContains(t, err, "recreated", "a cache that is behind must not undo it")
 	assert.Equal(t, after.UID, w.secretOf("t").UID)
 }
 

@@ -32,7 +32,7 @@ func newWorld(t *testing.T) *world {
 		deployments: controllertest.New[*fleet.BundleDeployment, *fleet.BundleDeploymentList]("fleet.cattle.io", "bundledeployments"),
 	}
 	w.clock = clocktesting.NewFakePassiveClock(now)
-	w.handler = &handler{Deps: Deps{Clusters: w.clusters, Deployments: w.deployments, Namespaces: namespaces, Clock: w.clock}}
+	w.handler = &handler{Deps: Deps{Clusters: controllertest.OwnedStatus(t, "clusterstatus", w.clusters), Deployments: w.deployments, Namespaces: namespaces, Clock: w.clock}}
 	namespaces.Add(place(placeC, "c"), place(placeD, "d"))
 	c := &fleet.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: "ws", Name: "c", UID: "uid-c"}, Status: seen()}
 	c.Status.Namespace = placeC

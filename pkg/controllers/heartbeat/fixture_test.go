@@ -116,7 +116,7 @@ func newHub(t *testing.T) *hub {
 		fails:         map[string]error{},
 	}
 	deps := Deps{
-		Leases: h.leases, Clusters: h.clusters, Registrations: h.registrations, Accounts: h.accounts, Secrets: h.secrets,
+		Leases: h.leases, Clusters: controllertest.OwnedStatus(t, "heartbeat", h.clusters), Registrations: h.registrations, Accounts: h.accounts, Secrets: h.secrets,
 		Clients: h.tokens(), Config: config.NewSource("v1"), Names: hubNames(), Clock: h.clock,
 	}
 	h.handler = newHandler(context.Background(), deps)

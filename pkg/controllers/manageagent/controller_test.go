@@ -76,7 +76,7 @@ func newHub(t *testing.T, cfg string) *hub {
 	_, err := source.Load(&corev1.ConfigMap{Data: map[string]string{names.ConfigKey: cfg}})
 	require.NoError(t, err)
 	h.handler = &handler{
-		Deps:    Deps{Clusters: h.clusters, Bundles: h.written, Config: source, Settings: settings, Clock: h.clock, Agents: agentbundle.NewLedger()},
+		Deps:    Deps{Clusters: controllertest.OwnedStatus(t, "manageagent", h.clusters), Bundles: h.written, Config: source, Settings: settings, Clock: h.clock, Agents: agentbundle.NewLedger()},
 		bundles: h, ctx: context.Background(), recent: kube.NewRecentOf[*writtenMark](maxUnseen, lagLimit),
 	}
 	h.waves = newTable(h.handler)
