@@ -176,7 +176,7 @@ func TestWhoLeavesReportsUntilNothingIsLeft(t *testing.T) {
 	var cluster fleet.Cluster
 	require.True(t, h.Get(hubtest.Clusters, hubtest.Workspace, hubtest.Cluster, &cluster))
 	deleted := metav1.Now()
-	cluster.DeletionTimestamp = &deleted
+	cluster.DeletionTimestamp, cluster.Finalizers = &deleted, []string{"test/hold"}
 	h.Put(hubtest.Clusters, &cluster)
 	var bundles atomic.Pointer[fleet.AgentBundles]
 	changed := make(chan struct{}, 1)

@@ -7,11 +7,13 @@ import (
 	"strconv"
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
 	"k8s.io/client-go/kubernetes/scheme"
@@ -36,7 +38,7 @@ func (s *Server) serveObjects(w http.ResponseWriter, r *http.Request, to target)
 	default:
 		existing := s.store.objects[idOf(to)]
 		if existing == nil {
-			Fail(w, http.StatusNotFound, metav1.StatusReasonNotFound, fmt.Sprintf("%s %q not found", to.kind.Resource, to.Name))
+			FailWith(w, apierrors.NewNotFound(schema.GroupResource{Group: to.kind.Group, Resource: to.kind.Resource}, to.Name))
 			return
 		}
 		s.existing(w, to, existing)

@@ -157,12 +157,6 @@ func answer(w http.ResponseWriter, code int, body any) {
 	_ = json.NewEncoder(w).Encode(body)
 }
 
-func fail(w http.ResponseWriter, err *apierrors.StatusError) {
-	status := err.Status()
-	status.TypeMeta = metav1.TypeMeta{Kind: "Status", APIVersion: "v1"}
-	answer(w, int(status.Code), status)
-}
-
 func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	call, ok := kubetest.ParseCall(r)
 	if !ok {
@@ -209,13 +203,13 @@ func refuse(w http.ResponseWriter, call Call, code int) {
 	resource := schema.GroupResource{Group: group, Resource: name}
 	switch code {
 	case http.StatusUnauthorized:
-		fail(w, apierrors.NewUnauthorized("Unauthorized"))
+		kubetest.FailWith(w, apierrors.NewUnauthorized("Unauthorized"))
 	case http.StatusForbidden:
-		fail(w, apierrors.NewForbidden(resource, call.Name, fmt.Errorf("not allowed to %s", call.Verb)))
+		kubetest.FailWith(w, apierrors.NewForbidden(resource, call.Name, fmt.Errorf("not allowed to %s", call.Verb)))
 	case http.StatusNotFound:
-		fail(w, apierrors.NewNotFound(resource, call.Name))
+		kubetest.FailWith(w, apierrors.NewNotFound(resource, call.Name))
 	default:
-		fail(w, apierrors.NewGenericServerResponse(code, call.Verb, resource, call.Name, "refused by the test", 0, false))
+		kubetest.FailWith(w, apierrors.NewGenericServerResponse(code, call.Verb, resource, call.Name, "refused by the test", 0, false))
 	}
 }
 
