@@ -32,6 +32,17 @@ type builder struct {
 	err      error
 }
 
+// run builds the bundle. A panic in a parser fails this folder, not the process that serves all repositories.
+func (b *builder) run(ctx context.Context) {
+	defer func() {
+		b.files = nil
+		if cause := recover(); cause != nil {
+			b.err = fmt.Errorf("%s: internal error: %v", b.source(), cause)
+		}
+	}()
+	b.bundle, b.err = b.build(ctx)
+}
+
 // build returns nil for a folder without resources.
 func (b *builder) build(ctx context.Context) (*fleet.Bundle, error) {
 	config, err := b.readConfig()

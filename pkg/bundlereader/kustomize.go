@@ -10,7 +10,7 @@ import (
 	yaml "go.yaml.in/yaml/v3"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
-	"github.com/rancher/fleet/pkg/content"
+	"github.com/rancher/fleet/pkg/userfile"
 )
 
 // basesDir holds the kustomize bases from outside the bundle's folder, under their paths in the repository.
@@ -89,8 +89,8 @@ func (c baseCollector) visit(ctx context.Context, name string) error {
 // follow visits the references of the kustomization of dir, whose name in the bundle is stored.
 func (c baseCollector) follow(ctx context.Context, dir, stored string) (err error) {
 	data := c.files.data[stored]
-	if len(data) > maxConfigBytes {
-		return &content.TooLargeError{What: "the file", Size: len(data), Limit: maxConfigBytes}
+	if err := userfile.Check(data); err != nil {
+		return err
 	}
 	var document yaml.Node
 	if err := yaml.Unmarshal(data, &document); err != nil {

@@ -76,8 +76,7 @@ func (r *reader) buildAll(ctx context.Context, folders []folder) []*builder {
 		b := &builder{reader: r, folder: folder}
 		builders[i] = b
 		group.Go(func() error {
-			b.bundle, b.err = b.build(ctx)
-			b.files = nil
+			b.run(ctx)
 			return nil
 		})
 	}

@@ -167,6 +167,16 @@ func TestBrokenFolderDoesNotBlockOthers(t *testing.T) {
 	}
 }
 
+type panickingFS struct{ fstest.MapFS }
+
+func (panickingFS) ReadFile(string) ([]byte, error) { panic("bug") }
+
+func TestPanicBecomesAFolderError(t *testing.T) {
+	result, err := Read(t.Context(), panickingFS{tree{"a/fleet.yaml": ""}.fs()}, Options{})
+	require.NoError(t, err)
+	assert.EqualError(t, result.Errors[0], "a/fleet.yaml: internal error: bug")
+}
+
 func TestLinksCountTowardsTheSizeLimit(t *testing.T) {
 	files := tree{"big.yaml": strings.Repeat("x", content.MaxFileBytes/3), "a": "-> big.yaml", "b": "-> a", "c": "-> b"}
 	assert.ErrorContains(t, read(t, files, Options{}).Errors[0], "exceeds the limit")

@@ -66,7 +66,7 @@ func setup(t *testing.T) *env {
 // put creates or replaces an object in the workspace.
 func (e *env) put(t *testing.T, resource schema.GroupVersionResource, kind, name, body string) {
 	t.Helper()
-	manifest := fmt.Appendf(nil, "apiVersion: %s\nkind: %s\n%s", resource.GroupVersion(), kind, body)
+	manifest := fmt.Appendf(nil, "apiVersion: %s\nkind: %s\nmetadata: {name: %s}\n%s", resource.GroupVersion(), kind, name, body)
 	_, err := e.Hub.Dynamic.Resource(resource).Namespace(workspace).
 		Patch(t.Context(), name, types.ApplyPatchType, manifest, metav1.PatchOptions{FieldManager: "test", Force: new(true)})
 	require.NoError(t, err)

@@ -5,7 +5,6 @@ package helmop
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	corecontrollers "github.com/rancher/wrangler/v3/pkg/generated/controllers/core/v1"
@@ -85,7 +84,7 @@ func (h *handler) affected(namespace, name string, obj runtime.Object) ([]relate
 	case *fleet.BundleDeployment:
 		return []relatedresource.Key{{Namespace: obj.Labels[fleet.BundleNamespaceLabel], Name: obj.Labels[fleet.HelmOpLabel]}}, nil
 	case *corev1.Secret:
-		if namespace == kube.RancherNamespace && strings.HasPrefix(name, "tls-ca") {
+		if kube.IsRancherCA(obj) {
 			namespace = ""
 		} else if obj.Type == fleet.SecretTypeBundleValues {
 			return nil, nil
