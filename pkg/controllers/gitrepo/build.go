@@ -30,6 +30,7 @@ func (h *handler) startBuild(in *input) *build {
 	b := &build{revision: revision{in.poll.Commit, in.source.digest}, began: in.now, cancel: cancel}
 	repo, remote, options := in.repo, in.source.remote, in.source.options
 	options.Labels = labels.Merge(options.Labels, labels.Set{fleet.CommitLabel: b.commit})
+	options.Git, options.InsecureSkipHostKeyCheck = h.Git, h.InsecureSkipHostKeyChecks
 	go func() {
 		err := h.checkouts.Read(ctx, remote, b.commit, func(files fs.FS) (err error) {
 			b.result, err = h.readBundles(ctx, files, options)
