@@ -18,7 +18,7 @@ func typed(words ...string) (code int, out, errOut string) {
 
 func TestWhatNoCommandIsIsRefused(t *testing.T) {
 	for line, says := range map[string]string{
-		"bogus":                                            `there is no command "bogus"; fleet knows controller, agent, cluster, token, registration, gitrepo, bundle, apply, target, deploy, completion, version`,
+		"bogus":                                            `there is no command "bogus"; fleet knows controller, agent, gitjob, cluster, token, registration, gitrepo, bundle, apply, target, deploy, completion, version`,
 		"bogus --debug":                                    `there is no command "bogus"`,
 		"clusters list":                                    `there is no command "clusters"`,
 		"help bogus":                                       "bogus",

@@ -81,7 +81,7 @@ func aHubToComplete(t *testing.T) *testHub {
 func TestBashCompletesCommandsFlagsAndNames(t *testing.T) {
 	aHubToComplete(t)
 	for line, want := range map[string]string{
-		"fleet |":                                                   "agent apply bundle cluster completion controller deploy gitrepo help registration target token version",
+		"fleet |":                                                   "agent apply bundle cluster completion controller deploy gitjob gitrepo help registration target token version",
 		"fleet cl|":                                                 "cluster",
 		"fleet cluster e|":                                          "explain",
 		"fleet bogus |":                                             "",
