@@ -3,6 +3,7 @@ package stage
 import (
 	"context"
 	"fmt"
+	"net"
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -19,6 +20,20 @@ var GitRepos = fleet.SchemeGroupVersion.WithResource("gitrepos")
 // Deployment. Pass --listen to receive webhooks.
 func (s *Stage) StartGitJob(ctx context.Context, args ...string) (*proc.Process, error) {
 	return s.StartGitJobAs(ctx, names.GitJob, args...)
+}
+
+// StartGitJobWithWebhook is StartGitJob with the webhook receiver on a free loopback port, whose URL it returns.
+func (s *Stage) StartGitJobWithWebhook(ctx context.Context) (*proc.Process, string, error) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, "", err
+	}
+	address := listener.Addr().String()
+	if err := listener.Close(); err != nil {
+		return nil, "", err
+	}
+	process, err := s.StartGitJob(ctx, "--listen", address)
+	return process, "http://" + address, err
 }
 
 // StartGitJobAs is StartGitJob with another Pod name, for a second replica.

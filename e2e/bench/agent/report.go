@@ -107,37 +107,31 @@ type Report struct {
 }
 
 // row is a figure of the table.
-type row struct {
-	name   string
-	of     func(Run) float64
-	budget *bench.Budget
-}
-
-func atMost(value float64) *bench.Budget { return &bench.Budget{Value: value} }
+type row = bench.Measure[Run]
 
 // memoryBudget is that of the agent, whatever it has deployed.
 const memoryBudget = 60
 
 func (r Report) rows() []row {
 	rows := []row{
-		{"Cluster → registered, s", func(r Run) float64 { return r.Registered }, atMost(2)},
-		{"bundle → applied, p50, s", func(r Run) float64 { return r.Applied.P50 }, atMost(0.5)},
-		{"bundle → applied, p99, s", func(r Run) float64 { return r.Applied.P99 }, nil},
-		{"bundle → Ready, p50, s", func(r Run) float64 { return r.Ready.P50 }, atMost(0.7)},
-		{"bundle → Ready, p99, s", func(r Run) float64 { return r.Ready.P99 }, nil},
+		{Name: "Cluster → registered, s", Of: func(r Run) float64 { return r.Registered }, Budget: bench.AtMost(2)},
+		{Name: "bundle → applied, p50, s", Of: func(r Run) float64 { return r.Applied.P50 }, Budget: bench.AtMost(0.5)},
+		{Name: "bundle → applied, p99, s", Of: func(r Run) float64 { return r.Applied.P99 }},
+		{Name: "bundle → Ready, p50, s", Of: func(r Run) float64 { return r.Ready.P50 }, Budget: bench.AtMost(0.7)},
+		{Name: "bundle → Ready, p99, s", Of: func(r Run) float64 { return r.Ready.P99 }},
 	}
 	for i, memory := range r.Runs[0].Memory {
 		rows = append(rows,
-			row{fmt.Sprintf("RSS with %d releases, MB", memory.Releases), func(r Run) float64 { return r.Memory[i].RSS }, atMost(memoryBudget)},
-			row{fmt.Sprintf("peak RSS up to %d releases, MB", memory.Releases), func(r Run) float64 { return r.Memory[i].Peak }, nil})
+			row{Name: fmt.Sprintf("RSS with %d releases, MB", memory.Releases), Of: func(r Run) float64 { return r.Memory[i].RSS }, Budget: bench.AtMost(memoryBudget)},
+			row{Name: fmt.Sprintf("peak RSS up to %d releases, MB", memory.Releases), Of: func(r Run) float64 { return r.Memory[i].Peak }})
 	}
 	for i, rest := range r.Runs[0].Rest {
 		rows = append(rows,
-			row{"writes a minute at rest, " + rest.Side, func(r Run) float64 { return r.Rest[i].Writes }, atMost(0)},
-			row{"Leases a minute at rest, reads and writes, " + rest.Side, func(r Run) float64 { return r.Rest[i].Leases }, nil},
-			row{"reads a minute at rest, watches too, " + rest.Side, func(r Run) float64 { return r.Rest[i].Reads }, nil})
+			row{Name: "writes a minute at rest, " + rest.Side, Of: func(r Run) float64 { return r.Rest[i].Writes }, Budget: bench.AtMost(0)},
+			row{Name: "Leases a minute at rest, reads and writes, " + rest.Side, Of: func(r Run) float64 { return r.Rest[i].Leases }},
+			row{Name: "reads a minute at rest, watches too, " + rest.Side, Of: func(r Run) float64 { return r.Rest[i].Reads }})
 	}
-	return append(rows, row{"cores taken by others", func(r Run) float64 { return r.CoresOfOthers }, nil})
+	return append(rows, row{Name: "cores taken by others", Of: func(r Run) float64 { return r.CoresOfOthers }})
 }
 
 // Markdown is the report for people.
@@ -151,18 +145,7 @@ func (r Report) Markdown() string {
 	last := r.Runs[len(r.Runs)-1]
 	fmt.Fprintf(&out, "\nOne cluster joins by a kubeconfig; its agent is a process. Times are of %d bundles of one ConfigMap each, one after the other; "+
 		"releases are besides the agent's own.\n", last.Applied.Count)
-	bench.Table(&out, "The agent", "figure", fmt.Sprintf("%d runs", len(r.Runs)), "budget", "verdict")
-	for _, row := range r.rows() {
-		values := make([]float64, len(r.Runs))
-		for i, run := range r.Runs {
-			values[i] = row.of(run)
-		}
-		spread, budget, verdict := bench.SpreadOf(values), "", ""
-		if row.budget != nil {
-			budget, verdict = row.budget.String(), row.budget.Verdict(spread)
-		}
-		bench.Row(&out, row.name, spread.Text(len(r.Runs)), budget, verdict)
-	}
+	bench.BudgetTable(&out, "The agent", r.Runs, r.rows())
 	return out.String()
 }
 

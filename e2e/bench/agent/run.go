@@ -4,12 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/rancher/fleet/e2e/bench"
-	"github.com/rancher/fleet/e2e/lab"
 	"github.com/rancher/fleet/e2e/proc"
 	"github.com/rancher/fleet/e2e/stage"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
@@ -52,11 +49,11 @@ type bed struct {
 // Measure raises a hub and a cluster, has the cluster join, delivers bundles and removes both.
 func Measure(ctx context.Context, o Options) (Run, error) {
 	return bench.On(ctx, o.Hub, func(ctx context.Context, h *bench.Hub) (run Run, err error) {
-		plane, err := raiseEdge(ctx, o.Hub)
+		plane, err := bench.StartCluster(ctx, o.Hub)
 		if err != nil {
 			return run, err
 		}
-		defer func() { err = errors.Join(err, removeEdge(plane)) }()
+		defer func() { err = errors.Join(err, bench.RemoveCluster(plane)) }()
 		b := &bed{Hub: h, o: o}
 		if b.edge, err = stage.Attach(plane); err != nil {
 			return run, err
@@ -76,26 +73,6 @@ func Measure(ctx context.Context, o Options) (Run, error) {
 			return nil, errors.New("the cluster has no agent that runs")
 		})
 	})
-}
-
-func raiseEdge(ctx context.Context, o bench.HubOptions) (*lab.ControlPlane, error) {
-	dir, err := os.MkdirTemp(lab.DefaultStateDir(o.Root), bench.NamePrefix)
-	if err != nil {
-		return nil, fmt.Errorf("folder of the cluster: %w", err)
-	}
-	plane, err := lab.Up(ctx, lab.Options{
-		Name: filepath.Base(dir), Version: o.Version, Root: o.Root, Audit: true, StartedBy: bench.StartedBy, Out: o.Out,
-	})
-	if err != nil {
-		_ = os.RemoveAll(dir)
-	}
-	return plane, err
-}
-
-func removeEdge(plane *lab.ControlPlane) error {
-	ctx, cancel := context.WithTimeout(context.Background(), bench.CleanLimit)
-	defer cancel()
-	return plane.Remove(ctx)
 }
 
 func (b *bed) measure(ctx context.Context, running func() (*proc.Process, error)) (run Run, err error) {

@@ -95,7 +95,10 @@ func (d *demo) deliverAll(ctx context.Context) error {
 	if err := d.deliver(ctx); err != nil {
 		return err
 	}
-	return d.upgrade(ctx)
+	if err := d.upgrade(ctx); err != nil {
+		return err
+	}
+	return d.deployFromGit(ctx)
 }
 
 // raise starts the three control planes.

@@ -78,9 +78,9 @@ func newFixture(t *testing.T, namespace string) *fixture {
 	var err error
 	f.server, err = gittest.NewServer(t.TempDir())
 	require.NoError(t, err)
-	// Polling stops before the server's port is released.
 	t.Cleanup(func() {
 		f.server.Use(nil)
+		// Otherwise gitjob would keep polling the closed port.
 		_ = f.Hub.Dynamic.Resource(stage.GitRepos).Namespace(namespace).DeleteCollection(context.Background(), metav1.DeleteOptions{}, metav1.ListOptions{})
 		f.server.Close()
 	})

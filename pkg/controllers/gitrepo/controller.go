@@ -1,5 +1,5 @@
 // Package gitrepo generates the Bundles of a GitRepo and owns its status. Polling and downloading run in the background
-// and requeue the GitRepo when they have a result, so a slow server never holds a worker.
+// and requeue the GitRepo when they have a result, so a slow Git server never holds a worker.
 package gitrepo
 
 import (

@@ -69,7 +69,7 @@ func problemOf(reason string, err error) *problem {
 	case errors.Is(err, git.ErrTooLarge):
 		reason, message = reasonLimitExceeded, message+"; split the repository, or see the chart values gitjob.maxRepoSize and gitjob.maxRepoFiles"
 	}
-	return &problem{reason, safetext.Printable(message, conditions.MaxMessage)}
+	return &problem{reason, safetext.StableError(message, conditions.MaxMessage)}
 }
 
 // generate returns the Bundles of a finished build, and the status. Without a build the existing Bundles stay.
