@@ -98,6 +98,8 @@ func TestInvalidSettingsAreRejected(t *testing.T) {
 func installAndDeliver(t *testing.T, release artifacts) {
 	t.Helper()
 	dir := t.TempDir()
+	helm := filepath.Join(dir, "helm")
+	run(t, ".", "go", "build", "-ldflags=-s -w", "-o", helm, "helm.sh/helm/v3/cmd/helm")
 	require.Contains(t, run(t, dir, release.binary, "--version"), version)
 	s, err := stage.New(dir, lab.New(t))
 	require.NoError(t, err)
@@ -106,8 +108,8 @@ func installAndDeliver(t *testing.T, release artifacts) {
 	s.Program = release.binary
 	s.EndWithTest(t)
 
-	helmInstall(t, s.Hub, "fleet-crd", release.crdChart)
-	helmInstall(t, s.Hub, "fleet", release.hubChart,
+	helmInstall(t, helm, s.Hub, "fleet-crd", release.crdChart)
+	helmInstall(t, helm, s.Hub, "fleet", release.hubChart,
 		"--set", "bootstrap.enabled=false,apiServerURL="+s.HubURL, "--set-file", "apiServerCA="+tempFile(t, string(s.HubCA)))
 	requireDeploymentImage(t, s.Hub, "fleet-controller", release.registry+"/fleet:"+version)
 	_, err = s.StartController(stage.Until(t, timeout))
@@ -118,7 +120,7 @@ func installAndDeliver(t *testing.T, release artifacts) {
 		return run(t, dir, release.binary, append(args, "-n", stage.Workspace, "--kubeconfig", s.Hub.Kubeconfig())...)
 	}
 	cli("token", "create", "edge", "--cluster-name", "edge", "--wait")
-	helmInstall(t, edge, "fleet-agent", release.agentChart, "--values", tempFile(t, cli("token", "values", "edge")))
+	helmInstall(t, helm, edge, "fleet-agent", release.agentChart, "--values", tempFile(t, cli("token", "values", "edge")))
 	agentImage := release.registry + "/fleet-agent:" + version
 	requireDeploymentImage(t, edge, "fleet-agent", agentImage)
 	_, err = s.RunPods(t.Context(), edge)
@@ -174,9 +176,9 @@ func requireDeploymentImage(t *testing.T, cluster *stage.Cluster, name, image st
 	require.Equal(t, image, deployment.Spec.Template.Spec.Containers[0].Image)
 }
 
-func helmInstall(t *testing.T, cluster *stage.Cluster, release string, chart []string, flags ...string) {
+func helmInstall(t *testing.T, helm string, cluster *stage.Cluster, release string, chart []string, flags ...string) {
 	t.Helper()
-	helm, home := strings.TrimSpace(run(t, ".", "go", "tool", "-n", "helm")), t.TempDir()
+	home := t.TempDir()
 	args := []string{
 		"HELM_CACHE_HOME=" + home, "HELM_CONFIG_HOME=" + home,
 		helm, "install", "--kubeconfig", cluster.Kubeconfig(), "-n", stage.SystemNamespace, "--create-namespace", release,
