@@ -2,7 +2,6 @@ package git
 
 import (
 	"context"
-	"io/fs"
 	"sync"
 	"time"
 
@@ -46,8 +45,8 @@ func NewCache(client *Client) *Cache {
 	return &Cache{client: client, entries: map[cacheKey]*cacheEntry{}}
 }
 
-// Read calls read with the files of a commit. They are valid until read returns.
-func (c *Cache) Read(ctx context.Context, remote Remote, commit string, read func(fs.FS) error) error {
+// Read calls read with the checkout of a commit. It is valid until read returns, and the cache closes it.
+func (c *Cache) Read(ctx context.Context, remote Remote, commit string, read func(*Checkout) error) error {
 	key := cacheKey{remote.Key(), commit}
 	entry := c.acquire(key, remote)
 	select {
@@ -61,7 +60,7 @@ func (c *Cache) Read(ctx context.Context, remote Remote, commit string, read fun
 		return entry.err
 	}
 	defer time.AfterFunc(linger, func() { c.release(key, entry) })
-	return read(entry.checkout.FS())
+	return read(entry.checkout)
 }
 
 func (c *Cache) acquire(key cacheKey, remote Remote) *cacheEntry {

@@ -11,7 +11,6 @@ import (
 	"os"
 	"path"
 	"slices"
-	"strings"
 
 	"github.com/go-git/go-billy/v5/osfs"
 	"github.com/go-git/go-git/v5/config"
@@ -19,6 +18,8 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/filemode"
 	"github.com/go-git/go-git/v5/plumbing/format/packfile"
 	"github.com/go-git/go-git/v5/plumbing/object"
+
+	"github.com/rancher/fleet/pkg/userfile"
 )
 
 const (
@@ -32,6 +33,9 @@ var unpacking = make(chan struct{}, 4)
 
 // Checkout holds the files of one commit and its submodules in a temporary directory.
 type Checkout struct {
+	// Undeclared lists submodules without an entry in .gitmodules. Their directories are empty, as after git clone.
+	Undeclared []string
+
 	root *os.Root
 }
 
@@ -64,13 +68,14 @@ func (c *Client) Checkout(ctx context.Context, remote Remote, commit string) (*C
 	if err != nil {
 		return nil, errors.Join(err, os.Remove(dir))
 	}
-	checkout, w := &Checkout{root}, &treeWriter{client: c, root: root}
+	checkout, w := &Checkout{root: root}, &treeWriter{client: c, root: root}
 	err = run(ctx, remote, cmp.Or(c.CheckoutTimeout, DefaultCheckoutTimeout), func(ctx context.Context) error {
 		return w.writeRepository(ctx, remote, plumbing.NewHash(commit), ".")
 	})
 	if err != nil {
 		return nil, errors.Join(err, checkout.Close())
 	}
+	checkout.Undeclared = w.undeclared
 	return checkout, nil
 }
 
@@ -81,6 +86,7 @@ type treeWriter struct {
 	// A pack stores identical files and directories once, so both what is fetched and what is written are counted.
 	fetched, written  int64
 	files, submodules int
+	undeclared        []string
 }
 
 // gitlinks are the commits of submodules by path.
@@ -105,7 +111,8 @@ func (w *treeWriter) writeRepository(ctx context.Context, remote Remote, commit 
 	for _, name := range slices.Sorted(maps.Keys(links)) {
 		url, declared := urls[name]
 		if !declared {
-			continue // git clone leaves such a directory empty too
+			w.undeclared = append(w.undeclared, name)
+			continue
 		}
 		if w.submodules++; w.submodules > maxSubmodules {
 			return fmt.Errorf("%w: more than %d submodules", ErrTooLarge, maxSubmodules)
@@ -132,8 +139,11 @@ func (w *treeWriter) submoduleURLs(dir string) (map[string]string, error) {
 	if len(data) > maxGitmodulesBytes {
 		return nil, fmt.Errorf("larger than %d bytes", maxGitmodulesBytes)
 	}
+	if data, err = userfile.Text(data); err != nil {
+		return nil, err
+	}
 	modules := config.NewModules()
-	if err := modules.Unmarshal([]byte(strings.TrimPrefix(string(data), "\ufeff"))); err != nil {
+	if err := modules.Unmarshal(data); err != nil {
 		return nil, err
 	}
 	urls := map[string]string{}

@@ -281,8 +281,8 @@ func TestCacheSharesOnlyBetweenEqualCredentials(t *testing.T) {
 	server.Use(gittest.BasicAuth("user", "right"))
 	cache := NewCache(&Client{Dir: t.TempDir()})
 	read := func(password string) error {
-		return cache.Read(t.Context(), Remote{URL: repo.URL, Username: "user", Password: password}, commit, func(files fs.FS) error {
-			_, err := fs.Stat(files, "a.txt")
+		return cache.Read(t.Context(), Remote{URL: repo.URL, Username: "user", Password: password}, commit, func(checkout *Checkout) error {
+			_, err := fs.Stat(checkout.FS(), "a.txt")
 			return err
 		})
 	}

@@ -11,6 +11,8 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/transport"
 	"github.com/skeema/knownhosts"
 	"golang.org/x/crypto/ssh"
+
+	"github.com/rancher/fleet/pkg/userfile"
 )
 
 // openSSH does not use go-git's SSH transport, which cannot be cancelled during the handshake and reads ~/.ssh.
@@ -51,7 +53,11 @@ func (c *Client) sshConfig(remote Remote, user, host string) (*ssh.ClientConfig,
 	if len(remote.SSHPrivateKey) == 0 {
 		return nil, fmt.Errorf("%w: no SSH key for %s; use a Secret with ssh-privatekey, or an https:// URL", ErrAuth, host)
 	}
-	signer, err := ssh.ParsePrivateKey(remote.SSHPrivateKey)
+	key, err := userfile.Text(remote.SSHPrivateKey)
+	if err != nil {
+		return nil, fmt.Errorf("ssh-privatekey: %w", err)
+	}
+	signer, err := ssh.ParsePrivateKey(key)
 	if err != nil {
 		return nil, fmt.Errorf("ssh-privatekey must be a PEM or OpenSSH private key without a passphrase: %w", err)
 	}
@@ -71,12 +77,16 @@ func (c *Client) sshConfig(remote Remote, user, host string) (*ssh.ClientConfig,
 
 // parseKnownHosts goes through a temporary file because the library reads nothing else.
 func (c *Client) parseKnownHosts(data []byte) (*knownhosts.HostKeyDB, error) {
+	data, err := userfile.Text(data)
+	if err != nil {
+		return nil, fmt.Errorf("known_hosts: %w", err)
+	}
 	file, err := os.CreateTemp(c.Dir, "known-hosts-")
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = os.Remove(file.Name()) }()
-	_, err = file.WriteString(strings.TrimPrefix(string(data), "\ufeff"))
+	_, err = file.Write(data)
 	if err := errors.Join(err, file.Close()); err != nil {
 		return nil, err
 	}

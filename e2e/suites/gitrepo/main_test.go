@@ -72,8 +72,13 @@ type fixture struct {
 }
 
 func newFixture(t *testing.T, namespace string) *fixture {
-	f := &fixture{hub: shared.Of(t, func() *hub { return startHub(t) }), t: t, namespace: namespace}
-	f.ExplainFailure(t)
+	h := shared.Of(t, func() *hub { return startHub(t) })
+	h.ExplainFailure(t)
+	return newFixtureOn(t, h, namespace)
+}
+
+func newFixtureOn(t *testing.T, h *hub, namespace string) *fixture {
+	f := &fixture{hub: h, t: t, namespace: namespace}
 	require.NoError(t, f.EnsureNamespace(t.Context(), namespace))
 	var err error
 	f.server, err = gittest.NewServer(t.TempDir())

@@ -57,6 +57,12 @@ func TestSSHWithDefaultSecretAndSubmodule(t *testing.T) {
 	require.NoError(t, err)
 	f.awaitReady(commit)
 	assert.Equal(t, map[string]string{"app-lib-a": commit}, f.commits())
+
+	files := folders("1", "b")
+	files[".gitmodules"] = ""
+	second := f.push(files)
+	assert.Contains(t, stage.Condition(f.awaitReady(second).Status.Conditions, "Warning").Message, "submodule lib was skipped")
+	assert.Equal(t, map[string]string{"app-lib-a": commit, "app-b": second}, f.commits())
 }
 
 func TestHangingServer(t *testing.T) {

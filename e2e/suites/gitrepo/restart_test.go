@@ -6,8 +6,11 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/rancher/fleet/e2e/lab"
 	"github.com/rancher/fleet/e2e/stage"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/git/gittest"
@@ -60,4 +63,31 @@ func TestGitRepoSyncedByUpstreamKeepsItsBundles(t *testing.T) {
 	f.putSecret("auth", map[string]string{"password": "changed while gitjob was down"})
 	f.startGitJob(t)
 	f.eventually("a sync", func() bool { return assert.ObjectsAreEqual(map[string]string{"app-a": commit}, f.commits()) })
+}
+
+func TestBootstrapRepoKeepsItsBundlesWhenTheCRDIsDeleted(t *testing.T) {
+	if !stage.Full() {
+		t.Skip("reduced: deleting the GitRepo CRD needs a second hub; FLEET_TEST_FULL=1 runs it")
+	}
+	t.Parallel()
+	s, err := stage.NewForSuite(lab.New(t))
+	require.NoError(t, err)
+	f := newFixtureOn(t, &hub{Stage: s}, stage.LocalWorkspace)
+	s.EndWithTest(t)
+	commit, ctx := f.push(folders("1", "a", "b")), stage.Until(t, 2*timeout)
+	require.NoError(t, s.InstallHub(ctx, map[string]any{"manageAgent": false, "bootstrap": map[string]any{"repo": f.repo.URL, "paths": "a"}}))
+	_, err = s.StartController(ctx)
+	require.NoError(t, err)
+	_, err = s.StartGitJob(ctx)
+	require.NoError(t, err)
+	_, err = s.AwaitGitRepo(ctx, f.namespace, names.BootstrapGitRepo, func(status *fleet.GitRepoStatus) bool { return status.Commit == commit })
+	require.NoError(t, err)
+
+	crds := s.Hub.Dynamic.Resource(schema.GroupVersionResource{Group: "apiextensions.k8s.io", Version: "v1", Resource: "customresourcedefinitions"})
+	require.NoError(t, crds.Delete(ctx, names.GitRepoCRD, metav1.DeleteOptions{}))
+	f.eventually("the CRD to be deleted", func() bool {
+		_, err := crds.Get(ctx, names.GitRepoCRD, metav1.GetOptions{})
+		return apierrors.IsNotFound(err)
+	})
+	assert.Equal(t, map[string]string{"bootstrap-a": commit}, f.commits())
 }

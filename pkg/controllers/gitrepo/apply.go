@@ -50,7 +50,7 @@ func (h *handler) finishSync(in *input, objects []runtime.Object) {
 	var changes store.Changes
 	if len(objects) > 0 {
 		var err error
-		changes, err = h.storeBundles(in, objects, next.err == nil)
+		changes, err = h.storeBundles(in, objects, next.err == nil && !built.partial)
 		next.err, next.stored = errors.Join(next.err, err), len(changes.Created)+len(changes.Updated)+len(changes.Unchanged) > 0
 	}
 	if next.err != nil {

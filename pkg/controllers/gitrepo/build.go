@@ -12,6 +12,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/bundlereader"
+	"github.com/rancher/fleet/pkg/git"
 )
 
 // build downloads a commit and reads its Bundles. It writes nothing to the API, so it can be cancelled at any time.
@@ -20,9 +21,11 @@ type build struct {
 	began  time.Time
 	cancel context.CancelFunc
 
-	// result may be read once finished is true.
+	// The fields below may be read once finished is true.
 	finished atomic.Bool
 	result   bundlereader.Result
+	// partial is true if files may be missing although there was no error.
+	partial bool
 }
 
 func (h *handler) startBuild(in *input) *build {
@@ -32,8 +35,12 @@ func (h *handler) startBuild(in *input) *build {
 	options.Labels = labels.Merge(options.Labels, labels.Set{fleet.CommitLabel: b.commit})
 	options.Git, options.InsecureSkipHostKeyCheck = h.Git, h.InsecureSkipHostKeyChecks
 	go func() {
-		err := h.checkouts.Read(ctx, remote, b.commit, func(files fs.FS) (err error) {
-			b.result, err = h.readBundles(ctx, files, options)
+		err := h.checkouts.Read(ctx, remote, b.commit, func(checkout *git.Checkout) (err error) {
+			b.result, err = h.readBundles(ctx, checkout.FS(), options)
+			for _, dir := range checkout.Undeclared {
+				b.partial = true
+				b.result.Warnings = append(b.result.Warnings, "submodule "+dir+" was skipped, and no Bundle is pruned: add it to .gitmodules or remove it")
+			}
 			return err
 		})
 		if err != nil {
