@@ -9,7 +9,7 @@ import (
 	utilerrors "k8s.io/apimachinery/pkg/util/errors"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
-	"github.com/rancher/fleet/pkg/registration"
+	"github.com/rancher/fleet/pkg/safetext"
 )
 
 // Bounds of what is said of options, which ends in a condition: whoever wrote them chose their number and their texts.
@@ -34,9 +34,9 @@ func saying(problems field.ErrorList) error {
 // shown is a problem without what cannot be printed, and not too long.
 func shown(problem *field.Error) *field.Error {
 	out := *problem
-	out.Field = registration.Printable(problem.Field, maxProblemField)
+	out.Field = safetext.Printable(problem.Field, maxProblemField)
 	if value := reflect.ValueOf(problem.BadValue); value.Kind() == reflect.String {
-		out.BadValue = registration.Printable(value.String(), maxProblemValue)
+		out.BadValue = safetext.Printable(value.String(), maxProblemValue)
 	}
 	return &out
 }

@@ -5,7 +5,7 @@ package agentupgrade
 import (
 	"slices"
 
-	"github.com/rancher/fleet/pkg/registration"
+	"github.com/rancher/fleet/pkg/safetext"
 )
 
 // Reasons of status.agent.upgrade, which the hub shows as those of condition AgentUpgraded.
@@ -45,9 +45,9 @@ func Reason(reported string) string {
 
 // Message is a message as it may be shown, whoever wrote it. It is bounded in bytes as well as in characters.
 func Message(text string) string {
-	text = registration.Printable(text, MaxMessage)
+	text = safetext.Printable(text, MaxMessage)
 	for len(text) > MaxMessage {
-		text = registration.Printable(text, len([]rune(text))-1)
+		text = safetext.Printable(text, len([]rune(text))-1)
 	}
 	return text
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/rancher/fleet/pkg/agentmanifest"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/config"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/process"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/version"
 )
@@ -57,12 +57,12 @@ func runAgent(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	election, err := kube.ElectionFromEnv(os.Getenv)
+	election, err := process.ElectionFromEnv(os.Getenv)
 	if err != nil {
 		return &usage{err}
 	}
 	election.Namespace, election.Name = namespace, names.AgentElectionLease
-	election.Identity = kube.Identity(os.Getenv(envPodName))
+	election.Identity = process.Identity(os.Getenv(envPodName))
 	return agent.Run(c.Context, agent.Options{
 		Kubeconfig: c.String("kubeconfig"), Context: c.String("context"),
 		Namespace: namespace, Scope: c.String("agent-scope"),

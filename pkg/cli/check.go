@@ -10,7 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 	"k8s.io/client-go/rest"
 
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/preflight"
 	"github.com/rancher/fleet/pkg/version"
@@ -55,8 +55,8 @@ func checkJoining(c *cli.Context) error {
 	if err := checkArguments(c, 1, 1, "a file, or - for standard input"); err != nil {
 		return err
 	}
-	if mode := c.String(flagTLSMode); !slices.Contains([]string{"", kube.TLSStrict, kube.TLSSystemStore}, mode) {
-		return usagef("--%s is %.32q: it must be %s or %s", flagTLSMode, mode, kube.TLSStrict, kube.TLSSystemStore)
+	if mode := c.String(flagTLSMode); !slices.Contains([]string{"", clientconfig.TLSStrict, clientconfig.TLSSystemStore}, mode) {
+		return usagef("--%s is %.32q: it must be %s or %s", flagTLSMode, mode, clientconfig.TLSStrict, clientconfig.TLSSystemStore)
 	}
 	other, err := otherSide(c)
 	if err != nil {
@@ -84,7 +84,7 @@ func otherSide(c *cli.Context) (*rest.Config, error) {
 	if c.String(flagKubeconfig) == "" && c.String(flagContext) == "" {
 		return nil, nil
 	}
-	cfg, err := kube.UserConfig(c.String(flagKubeconfig), c.String(flagContext), "fleet/"+version.Version)
+	cfg, err := clientconfig.ForUser(c.String(flagKubeconfig), c.String(flagContext), "fleet/"+version.Version)
 	if err != nil {
 		return nil, fmt.Errorf("the other side cannot be looked at: %w", err)
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"sigs.k8s.io/yaml"
 
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/preflight"
 )
 
@@ -33,7 +33,7 @@ func cautiousFile(t *testing.T, trusted bool) string {
 	if trusted {
 		ca = pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 	}
-	document, err := kube.BuildKubeconfig(server.URL, ca, "s3cret-of-nobody", "")
+	document, err := clientconfig.BuildKubeconfig(server.URL, ca, "s3cret-of-nobody", "")
 	require.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "kubeconfig")
 	require.NoError(t, os.WriteFile(file, document, 0o600))

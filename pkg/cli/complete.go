@@ -14,7 +14,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/explain"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/registration"
 )
 
@@ -160,7 +160,7 @@ func values(ctx context.Context, flag string, typed map[string]string) []string 
 	case flagOutput, "o":
 		return forms
 	case flagContext:
-		return kube.UserContexts(typed[flagKubeconfig])
+		return clientconfig.UserContexts(typed[flagKubeconfig])
 	case flagNamespace, "n":
 		return workspaces(ctx, typed)
 	case flagCluster:

@@ -13,7 +13,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/version"
 )
@@ -64,14 +64,14 @@ func connect(c *cli.Context) (*hub, error) {
 }
 
 func newHub(kubeconfig, context string) (*hub, error) {
-	if known := kube.UserContexts(kubeconfig); context != "" && len(known) > 0 && !slices.Contains(known, context) {
+	if known := clientconfig.UserContexts(kubeconfig); context != "" && len(known) > 0 && !slices.Contains(known, context) {
 		return nil, fmt.Errorf("--%s is %.64q: the kubeconfig has no such context, but %s", flagContext, context, printable(strings.Join(known, ", "), maxSentence))
 	}
-	cfg, err := kube.UserConfig(kubeconfig, context, "fleet/"+version.Version)
+	cfg, err := clientconfig.ForUser(kubeconfig, context, "fleet/"+version.Version)
 	if err != nil {
 		return nil, err
 	}
-	h := &hub{chosen: kube.UserNamespace(kubeconfig, context)}
+	h := &hub{chosen: clientconfig.UserNamespace(kubeconfig, context)}
 	if h.objects, err = dynamic.NewForConfig(cfg); err != nil {
 		return nil, fmt.Errorf("clients: %w", err)
 	}

@@ -9,7 +9,8 @@ import (
 
 	"github.com/rancher/fleet/pkg/agentmanifest"
 	"github.com/rancher/fleet/pkg/controllers"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
+	"github.com/rancher/fleet/pkg/kube/process"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/version"
 )
@@ -93,13 +94,13 @@ func runController(c *cli.Context) error {
 		return checkRole(c, namespace, names.ControllerDeployment, hubWorks)
 	}
 	settings := agentSettings(c, namespace)
-	election, err := kube.ElectionFromEnv(os.Getenv)
+	election, err := process.ElectionFromEnv(os.Getenv)
 	if err != nil {
 		return &usage{err}
 	}
 	election.Namespace, election.Name = namespace, names.ControllerLease
-	election.Identity = kube.Identity(os.Getenv(envPodName))
-	cfg, err := kube.RESTConfig(c.String("kubeconfig"), c.String("context"), "fleet-controller/"+version.Version)
+	election.Identity = process.Identity(os.Getenv(envPodName))
+	cfg, err := clientconfig.ForProcess(c.String("kubeconfig"), c.String("context"), "fleet-controller/"+version.Version)
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/version"
 )
@@ -40,7 +40,7 @@ type role struct {
 
 // checkRole waits until look finds nothing wrong. It says what was wrong last.
 func checkRole(c *cli.Context, namespace, agent string, look func(context.Context, role) error) error {
-	cfg, err := kube.RESTConfig(c.String(flagKubeconfig), c.String(flagContext), agent+"/"+version.Version)
+	cfg, err := clientconfig.ForProcess(c.String(flagKubeconfig), c.String(flagContext), agent+"/"+version.Version)
 	if err != nil {
 		return err
 	}

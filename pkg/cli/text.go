@@ -3,7 +3,7 @@ package cli
 import (
 	"strings"
 
-	"github.com/rancher/fleet/pkg/registration"
+	"github.com/rancher/fleet/pkg/safetext"
 )
 
 // Bounds of what is shown of a text that somebody else wrote, in characters.
@@ -15,7 +15,7 @@ const (
 )
 
 // printable is what may be shown on a terminal of a text that an agent, or who writes to a hub, chose freely.
-func printable(text string, max int) string { return registration.Shown(text, max) }
+func printable(text string, max int) string { return safetext.ForTerminal(text, max) }
 
 // printableLines keeps the line breaks, of which errors that were joined have some.
 func printableLines(text string, max int) string {

@@ -24,6 +24,8 @@ import (
 	"github.com/rancher/fleet/pkg/controllers/provenance"
 	"github.com/rancher/fleet/pkg/controllers/telemetry"
 	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientfactory"
+	"github.com/rancher/fleet/pkg/kube/process"
 	"github.com/rancher/fleet/pkg/names"
 )
 
@@ -38,7 +40,7 @@ const (
 
 // parts is what the controllers are given.
 type parts struct {
-	hub      *kube.Hub
+	hub      *clientfactory.Hub
 	options  Options
 	source   *hubconfig.Source
 	settings func(hubconfig.Config) agentmanifest.Settings
@@ -51,7 +53,7 @@ type parts struct {
 
 // register sets all controllers up, in the order in which they see a changed object. It returns what is to run beside
 // them.
-func register(ctx context.Context, hub *kube.Hub, o Options, hubUID string) ([]func(context.Context), error) {
+func register(ctx context.Context, hub *clientfactory.Hub, o Options, hubUID string) ([]func(context.Context), error) {
 	p := parts{hub: hub, options: o, source: hubconfig.NewSource(o.Version), hubUID: hubUID, agents: agentbundle.NewLedger()}
 	base := o.Settings
 	base.DefaultImage = hubconfig.Default(o.Version).AgentImage
@@ -61,7 +63,7 @@ func register(ctx context.Context, hub *kube.Hub, o Options, hubUID string) ([]f
 		return nil, err
 	}
 	p.metrics = metrics
-	p.events = kube.NewRecorder(ctx, hub.Clients, kube.EventOptions{
+	p.events = process.NewRecorder(ctx, hub.Clients, process.EventOptions{
 		Component: component, PerSecond: eventRate, Burst: eventBurst, Dropped: metrics.EventDropped,
 	})
 
@@ -109,8 +111,8 @@ func registerClusters(ctx context.Context, p parts) []func(context.Context) {
 	hub, clock := p.hub, p.options.Clock
 	clusters, requests, tokens, bundles := hub.Fleet.Cluster(), hub.Fleet.ClusterRegistration(), hub.Fleet.ClusterRegistrationToken(), hub.Fleet.Bundle()
 	accounts, secrets := hub.Core.ServiceAccount(), hub.Core.Secret()
-	presence := kube.NewPresence(clock, func() time.Duration { return heartbeat.Pace(p.source.Get()) },
-		kube.ProbeLease(hub.Clients, p.options.Election.Namespace, p.options.Election.Name))
+	presence := process.NewAPIMonitor(clock, func() time.Duration { return heartbeat.Pace(p.source.Get()) },
+		process.ProbeLease(hub.Clients, p.options.Election.Namespace, p.options.Election.Name))
 
 	cluster.Register(ctx, cluster.Deps{
 		Clusters: clusters, Registrations: requests, Tokens: tokens, Bundles: bundles, Namespaces: hub.Core.Namespace(),

@@ -4,7 +4,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/expiry"
 	"github.com/rancher/fleet/pkg/registration"
+	"github.com/rancher/fleet/pkg/safetext"
 )
 
 // What ends some day.
@@ -71,10 +73,10 @@ func (v *view) credentialExpiry(known fleet.CredentialStatus) Expiry {
 func (v *view) hubCAExpiries(known fleet.CredentialStatus) []Expiry {
 	var out []Expiry
 	if h := v.Hub.Value; h != nil {
-		for _, cert := range registration.CertificatesIn(h.CA) {
+		for _, cert := range expiry.ParseCertificates(h.CA) {
 			out = append(out, Expiry{
-				What: hubCA, Fingerprint: "SHA-256 " + registration.CertificateSHA256(cert), Expires: timeOf(metav1.NewTime(cert.NotAfter)),
-				Note: registration.Shown(cert.Subject.String(), maxSubject) + ", from " + h.Source,
+				What: hubCA, Fingerprint: "SHA-256 " + expiry.CertificateSHA256(cert), Expires: timeOf(metav1.NewTime(cert.NotAfter)),
+				Note: safetext.ForTerminal(cert.Subject.String(), maxSubject) + ", from " + h.Source,
 			})
 		}
 	}

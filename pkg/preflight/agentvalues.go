@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/net/http/httpproxy"
 
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/userfile"
 )
 
@@ -57,11 +57,11 @@ func (v agentValues) environment() (env map[string]string, elsewhere []string) {
 		}
 	}
 	if v.ProxyCACert != "" {
-		env[kube.EnvProxyCA] = v.ProxyCACert
+		env[clientconfig.EnvProxyCA] = v.ProxyCACert
 	}
 	for _, variable := range v.ExtraEnv {
 		switch variable.Name {
-		case "HTTPS_PROXY", "https_proxy", "NO_PROXY", "no_proxy", kube.EnvProxyCA:
+		case "HTTPS_PROXY", "https_proxy", "NO_PROXY", "no_proxy", clientconfig.EnvProxyCA:
 			env[variable.Name] = variable.Value
 			if variable.ValueFrom != nil {
 				elsewhere = append(elsewhere, variable.Name)
@@ -83,11 +83,11 @@ func (v agentValues) secrets() (secrets []string) {
 }
 
 // surroundings are those of the agent's process, and which proxy is on its way to the hub.
-func (v agentValues) surroundings(hub *url.URL) (kube.Surroundings, proxyChoice) {
+func (v agentValues) surroundings(hub *url.URL) (clientconfig.ProxyEnv, proxyChoice) {
 	env, elsewhere := v.environment()
-	around := kube.Surroundings{
+	around := clientconfig.ProxyEnv{
 		Proxy:   func(*http.Request) (*url.URL, error) { return nil, nil },
-		ProxyCA: env[kube.EnvProxyCA],
+		ProxyCA: env[clientconfig.EnvProxyCA],
 	}
 	name := "HTTPS_PROXY"
 	if env[name] == "" && env["https_proxy"] != "" {

@@ -10,7 +10,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/duration"
 
-	"github.com/rancher/fleet/pkg/registration"
+	"github.com/rancher/fleet/pkg/expiry"
 )
 
 // maxCertificates bounds how many certificates of a bundle or of a server are looked at and named.
@@ -19,10 +19,10 @@ const maxCertificates = 50
 // endsSoon says whether so little of a life is left that the hub speaks of it too. A life without a beginning has none to
 // measure.
 func endsSoon(from, until, now time.Time) bool {
-	return registration.Life{From: from, Until: until}.EndsSoon(now)
+	return expiry.Lifetime{From: from, Until: until}.EndsSoon(now)
 }
 
-func fingerprint(cert *x509.Certificate) string { return registration.CertificateSHA256(cert) }
+func fingerprint(cert *x509.Certificate) string { return expiry.CertificateSHA256(cert) }
 
 // describe tells which certificate it is, so that people who cannot see each other's screen can compare.
 func describe(cert *x509.Certificate) string {

@@ -13,7 +13,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/config"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -130,7 +130,7 @@ func decideHubAddress(in Input, hub hubSettings) finding {
 	switch {
 	case len(ca) > 0 && len(parsePEM(ca)) == 0:
 		return failure("apiServerCA holds no certificate", "Put the hub's CA as PEM into apiServerCA.")
-	case known && len(ca) == 0 && hub.mode == kube.TLSStrict:
+	case known && len(ca) == 0 && hub.mode == clientconfig.TLSStrict:
 		return failure("agents are to trust the given CA alone (agentTLSMode strict), and no apiServerCA is given", "Set apiServerCA, or agentTLSMode system-store.")
 	}
 	text := fmt.Sprintf("agents reach the hub at %s, from %s", shownAddress(address), from)

@@ -8,7 +8,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/registration"
 	"github.com/rancher/fleet/pkg/userfile"
 )
@@ -25,7 +25,7 @@ const (
 )
 
 // MaxInput is the largest input that is read, in bytes. A Secret in base64 with a kubeconfig in it is not larger.
-const MaxInput = 2 * kube.MaxKubeconfig
+const MaxInput = 2 * clientconfig.MaxKubeconfig
 
 // keyKubeconfig is the key of a kubeconfig in its Secret.
 const keyKubeconfig = "value"

@@ -9,7 +9,7 @@ import (
 
 	"k8s.io/client-go/rest"
 
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 )
 
 // checkKubeconfig looks at a kubeconfig as the hub will.
@@ -40,7 +40,7 @@ func checkKubeconfig(ctx context.Context, in Input, o Options) Report {
 }
 
 func knownMode(mode string) string {
-	if mode == kube.TLSStrict || mode == kube.TLSSystemStore {
+	if mode == clientconfig.TLSStrict || mode == clientconfig.TLSSystemStore {
 		return mode
 	}
 	return ""
@@ -48,7 +48,7 @@ func knownMode(mode string) string {
 
 // readKubeconfig records what the kubeconfig itself is worth, by the functions that the hub reads it with.
 func (w *way) readKubeconfig(l *ledger, in Input, o Options) {
-	parsed, err := kube.ParseKubeconfig(in.Document)
+	parsed, err := clientconfig.ParseKubeconfig(in.Document)
 	if err != nil {
 		l.record(CheckInput, failure(err.Error(), "Correct the kubeconfig: the hub reads it in the same way."))
 		l.after(CheckCA, []string{CheckInput}, nil)
@@ -66,7 +66,7 @@ func (w *way) readKubeconfig(l *ledger, in Input, o Options) {
 	if w.kind == byCertificate {
 		certificate = decideClientCertificate(parsed.CertData, parsed.KeyData, o.Now())
 	}
-	w.cfg, err = kube.DownstreamConfig(in.Document, w.mode, stepsOfACall*o.StepLimit)
+	w.cfg, err = clientconfig.ForDownstream(in.Document, w.mode, stepsOfACall*o.StepLimit)
 	if err != nil && ca.result != Failed && certificate.result != Failed {
 		l.record(CheckInput, failure(err.Error(), "Correct the kubeconfig: the hub uses it in the same way."))
 	} else {
@@ -90,7 +90,7 @@ func inputText(in Input, w *way) string {
 }
 
 func (w *way) decideCA(o Options) finding {
-	if w.mode == kube.TLSStrict && len(w.ca) == 0 {
+	if w.mode == clientconfig.TLSStrict && len(w.ca) == 0 {
 		return failure("agentTLSMode strict trusts the given CA alone, and none is given",
 			"Put the CA of the API server into "+w.words.ca+", or use agentTLSMode system-store.")
 	}

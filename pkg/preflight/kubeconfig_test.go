@@ -9,7 +9,7 @@ import (
 	authorizationv1 "k8s.io/api/authorization/v1"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 )
 
 type cluster = clientcmdapi.Cluster
@@ -19,7 +19,7 @@ func TestAGoodKubeconfigPasses(t *testing.T) {
 	ca := newAuthority(t, "cluster-ca", young)
 	server := newAPI(t, ca.pair(t, young, "127.0.0.1"), func(a *api) { a.token = secretText })
 
-	report := look(t, kubeconfig(t, server.URL, ca.pem), Options{TLSMode: kube.TLSStrict})
+	report := look(t, kubeconfig(t, server.URL, ca.pem), Options{TLSMode: clientconfig.TLSStrict})
 
 	assert.Empty(t, results(report))
 	assert.Zero(t, report.Failures())
@@ -45,7 +45,7 @@ func TestAWrongCAShowsWhatIsServed(t *testing.T) {
 	pair := right.pair(t, young, "127.0.0.1")
 	server := newAPI(t, pair)
 
-	report := look(t, kubeconfig(t, server.URL, wrong.pem), Options{TLSMode: kube.TLSStrict})
+	report := look(t, kubeconfig(t, server.URL, wrong.pem), Options{TLSMode: clientconfig.TLSStrict})
 
 	c := check(t, report, CheckTLS)
 	assert.Equal(t, Failed, c.Result)

@@ -7,7 +7,7 @@ import (
 
 	"k8s.io/client-go/rest"
 
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/names"
 )
 
@@ -26,7 +26,7 @@ type Options struct {
 	// SystemNamespace is where the hub's controller is.
 	SystemNamespace string
 	// Other is the other side: the hub, where a kubeconfig is looked at, and the cluster that is to join, where values are.
-	// It is a config from kube.UserConfig, which has its own user agent. Without it that side is left out.
+	// It is a config from clientconfig.ForUser, which has its own user agent. Without it that side is left out.
 	Other *rest.Config
 	// UserAgent is how the servers' logs tell who came.
 	UserAgent string
@@ -47,7 +47,7 @@ func (o Options) complete() Options {
 }
 
 // defaultTLSMode is that of the charts fleet and fleet-agent.
-const defaultTLSMode = kube.TLSSystemStore
+const defaultTLSMode = clientconfig.TLSSystemStore
 
 // Run looks at everything that a document, a kubeconfig or the values of a token, needs in order to work.
 func Run(ctx context.Context, document []byte, o Options) Report {

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"sigs.k8s.io/yaml"
 
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 )
 
 // P01, P04: a proxy is told from what is behind it, with each thing that can be wrong with it.
@@ -41,14 +41,14 @@ func TestAProxyOfAKubeconfig(t *testing.T) {
 		"one with an unknown name":    {"http://proxy.invalid:3128", "", Failed, "cannot be resolved"},
 	} {
 		t.Run(title, func(t *testing.T) {
-			t.Setenv(kube.EnvProxyCA, test.bundle)
+			t.Setenv(clientconfig.EnvProxyCA, test.bundle)
 			limit := stepLimit
 			if strings.Contains(title, "silent") {
 				limit = 300 * time.Millisecond
 			}
 			document := kubeconfig(t, "https://"+name+":6443", ca.pem, func(c *cluster, _ *user) { c.ProxyURL = test.proxy })
 
-			report := look(t, document, Options{TLSMode: kube.TLSStrict, StepLimit: limit})
+			report := look(t, document, Options{TLSMode: clientconfig.TLSStrict, StepLimit: limit})
 
 			c := check(t, report, CheckProxy)
 			require.Equal(t, test.want, c.Result, "%+v", report)
@@ -96,7 +96,7 @@ func TestTheProxyOfTheValuesIsThatOfTheAgent(t *testing.T) {
 		"an https one with its CA":    {"https://" + name, map[string]any{"proxy": secure.URL, "proxyCACert": string(proxyCA.pem)}, secure, OK, "value proxy"},
 		"an https one without its CA": {"https://" + name, map[string]any{"proxy": secure.URL}, nil, Failed, "its own certificate is not trusted"},
 		"extraEnv":                    {"https://" + name, map[string]any{"proxy": "http://127.0.0.1:1", "extraEnv": []any{env("HTTPS_PROXY", plain.URL)}}, plain, OK, "extraEnv HTTPS_PROXY"},
-		"extraEnv with the CA":        {"https://" + name, map[string]any{"proxy": secure.URL, "extraEnv": []any{env(kube.EnvProxyCA, string(proxyCA.pem))}}, secure, OK, "value proxy"},
+		"extraEnv with the CA":        {"https://" + name, map[string]any{"proxy": secure.URL, "extraEnv": []any{env(clientconfig.EnvProxyCA, string(proxyCA.pem))}}, secure, OK, "value proxy"},
 		"without a scheme":            {"https://" + name, map[string]any{"proxy": strings.TrimPrefix(plain.URL, "http://")}, plain, OK, "value proxy"},
 		"noProxy":                     {server.URL, map[string]any{"proxy": "http://127.0.0.1:1"}, nil, OK, "keeps the hub's address from it"},
 		"what is none":                {"https://" + name, map[string]any{"proxy": "ftp://" + secretText + ":" + secretText + "@h"}, nil, Failed, "no URL of a proxy"},

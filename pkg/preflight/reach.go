@@ -14,7 +14,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/version"
 
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 )
 
 // failedAt says whether a trip ended at a step.
@@ -134,7 +134,7 @@ func lowerFirst(s string) string { return strings.ToLower(s[:1]) + s[1:] }
 // decideAnswer judges whether an API server has answered.
 func decideAnswer(t trip, words wording) finding {
 	wrong := "Give the address of an API server in " + words.address + ", with the path that a proxy in front of it may need."
-	var redirect *kube.RedirectError
+	var redirect *clientconfig.RedirectError
 	switch {
 	case errors.As(t.err, &redirect):
 		return redirected(redirect.Status, redirect.Location, wrong)

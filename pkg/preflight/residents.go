@@ -11,7 +11,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -98,7 +98,7 @@ func (c *caller) resident(ctx context.Context, namespace string, deployment *app
 	}
 	if credential != nil {
 		r.reportsTo = "a hub that its credential does not tell"
-		if cfg, err := kube.ParseKubeconfig(credential.Data[registration.KeyKubeconfig]); err == nil {
+		if cfg, err := clientconfig.ParseKubeconfig(credential.Data[registration.KeyKubeconfig]); err == nil {
 			r.reportsTo = cfg.Host
 		}
 		r.as = string(credential.Data[registration.KeyClusterNamespace]) + "/" + string(credential.Data[registration.KeyClusterName])

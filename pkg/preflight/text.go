@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/rancher/fleet/pkg/registration"
+	"github.com/rancher/fleet/pkg/safetext"
 )
 
 // Bounds of what is shown, in characters: of one text that somebody else chose, and of a whole sentence around such.
@@ -42,13 +42,13 @@ func withoutBeginning(text, secret string) string {
 	return text
 }
 
-// cutMark is what registration.Shown puts behind a text that it cut.
+// cutMark is what safetext.ForTerminal puts behind a text that it cut.
 const cutMark = "..."
 
 // word bounds a single text that somebody else chose.
 func word(text string) string { return printable(text, maxWord) }
 
-func printable(text string, limit int) string { return registration.Shown(text, limit) }
+func printable(text string, limit int) string { return safetext.ForTerminal(text, limit) }
 
 // addressText is a URL without user, password, query and fragment.
 func addressText(u *url.URL) string {

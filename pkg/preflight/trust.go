@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 )
 
 // served is what a server showed in its TLS handshake, and who was to be trusted.
@@ -37,7 +37,7 @@ func servedBy(state *tls.ConnectionState, err error) []*x509.Certificate {
 // trustText says who is trusted.
 func trustText(ca []byte, mode string) string {
 	switch {
-	case mode == kube.TLSStrict:
+	case mode == clientconfig.TLSStrict:
 		return "the given CA, which agentTLSMode strict trusts alone,"
 	case len(ca) == 0:
 		return "the system's roots, no CA being given,"

@@ -12,7 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/registration"
 	"github.com/rancher/fleet/pkg/userfile"
 )
@@ -63,7 +63,7 @@ func (w *way) readValues(l *ledger, in Input, o Options) (registration.Bootstrap
 	ca := w.decideCA(o)
 	around, choice := more.surroundings(hub)
 	w.choice = choice
-	w.cfg, err = kube.ElsewhereConfig(bootstrap.APIServerURL, bootstrap.APIServerCA, bootstrap.Token, w.mode, around, stepsOfACall*o.StepLimit)
+	w.cfg, err = clientconfig.ForPreflight(bootstrap.APIServerURL, bootstrap.APIServerCA, bootstrap.Token, w.mode, around, stepsOfACall*o.StepLimit)
 	if err != nil && ca.result != Failed {
 		f = failure(err.Error(), "Correct the values: the agent uses them in the same way.")
 	}
@@ -74,7 +74,7 @@ func (w *way) readValues(l *ledger, in Input, o Options) (registration.Bootstrap
 
 func decideValues(b registration.Bootstrap, err, moreErr error, more agentValues) finding {
 	const again = "Take the values anew on the hub: fleet token values NAME > values.yaml (fleet token list has the names); what is empty there is missing in the hub's chart fleet (apiServerURL)."
-	modes := []string{"", kube.TLSStrict, kube.TLSSystemStore}
+	modes := []string{"", clientconfig.TLSStrict, clientconfig.TLSSystemStore}
 	switch {
 	case err != nil && more.ExistingSecret != "" && b.Token == "":
 		return failure("the token is in Secret "+word(more.ExistingSecret)+" on the cluster (value existingSecret), not in these values",
@@ -84,7 +84,7 @@ func decideValues(b registration.Bootstrap, err, moreErr error, more agentValues
 	case moreErr != nil:
 		return failure(moreErr.Error(), "Correct the value, as values.yaml of the chart fleet-agent describes it.")
 	case !slices.Contains(modes, more.AgentTLSMode):
-		return failure(fmt.Sprintf("value agentTLSMode is %q, none of %q and %q", word(more.AgentTLSMode), kube.TLSStrict, kube.TLSSystemStore), "Set it to one of these.")
+		return failure(fmt.Sprintf("value agentTLSMode is %q, none of %q and %q", word(more.AgentTLSMode), clientconfig.TLSStrict, clientconfig.TLSSystemStore), "Set it to one of these.")
 	}
 	return fine(fmt.Sprintf("values of token %s for workspace %s", word(b.TokenName), word(b.ClusterNamespace)))
 }

@@ -16,7 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
 
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -218,7 +218,7 @@ func TestTheHubIsAskedWhetherItStillHasTheClusterOfAnAgent(t *testing.T) {
 // addAgent puts an agent onto a cluster that reports to a hub.
 func addAgent(t *testing.T, a *api, ca *authority, hub string) {
 	t.Helper()
-	credential, err := kube.BuildKubeconfig(hub, ca.pem, secretText, "ns")
+	credential, err := clientconfig.BuildKubeconfig(hub, ca.pem, secretText, "ns")
 	require.NoError(t, err)
 	a.objects["/apis/apps/v1/deployments"] = &appsv1.DeploymentList{
 		TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: "DeploymentList"},

@@ -15,7 +15,7 @@ import (
 	"github.com/rancher/fleet/pkg/agent/hub"
 	"github.com/rancher/fleet/pkg/agent/pace"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -41,7 +41,7 @@ type order struct {
 }
 
 func newOrder(b registration.Bootstrap) (order, error) {
-	kubeconfig, err := kube.BuildKubeconfig(b.APIServerURL, b.APIServerCA, b.Token, b.ClusterNamespace)
+	kubeconfig, err := clientconfig.BuildKubeconfig(b.APIServerURL, b.APIServerCA, b.Token, b.ClusterNamespace)
 	if err != nil {
 		return order{}, err
 	}
@@ -93,7 +93,7 @@ func newAgent(o order, clientID string) (*agent, error) {
 
 // join goes through the handshake. The session is the credential in use.
 func (a *agent) join(ctx context.Context) (session hub.Session, err error) {
-	client, err := hub.Dial(a.order.kubeconfig, kube.TLSStrict, userAgent)
+	client, err := hub.Dial(a.order.kubeconfig, clientconfig.TLSStrict, userAgent)
 	if err != nil {
 		return hub.Session{}, err
 	}
@@ -189,11 +189,11 @@ func (a *agent) open(granted registration.Credential) (hub.Session, error) {
 	if err != nil {
 		return hub.Session{}, fmt.Errorf("credential for request %s: %w", a.outcome.Request, err)
 	}
-	kubeconfig, err := kube.BuildKubeconfig(a.order.APIServerURL, a.order.APIServerCA, token, granted.DeploymentNamespace)
+	kubeconfig, err := clientconfig.BuildKubeconfig(a.order.APIServerURL, a.order.APIServerCA, token, granted.DeploymentNamespace)
 	if err != nil {
 		return hub.Session{}, err
 	}
-	client, err := hub.Dial(kubeconfig, kube.TLSStrict, userAgent)
+	client, err := hub.Dial(kubeconfig, clientconfig.TLSStrict, userAgent)
 	if err != nil {
 		return hub.Session{}, err
 	}

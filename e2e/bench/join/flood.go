@@ -16,7 +16,7 @@ import (
 	"github.com/rancher/fleet/e2e/stage"
 	"github.com/rancher/fleet/pkg/agent/hub"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -53,7 +53,7 @@ func startFlood(ctx context.Context, h *bench.Hub, rate float64) (stop func() (*
 	if err != nil {
 		return nil, err
 	}
-	client, err := hub.Dial(o.kubeconfig, kube.TLSStrict, floodName)
+	client, err := hub.Dial(o.kubeconfig, clientconfig.TLSStrict, floodName)
 	if err != nil {
 		return nil, err
 	}

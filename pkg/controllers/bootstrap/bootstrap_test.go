@@ -18,7 +18,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/config"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/names"
 )
 
@@ -35,7 +35,7 @@ func TestLocalClusterIsMade(t *testing.T) {
 	assert.Equal(t, "true", secret.Labels[names.ManagedLabel])
 	assert.Equal(t, "https://10.0.0.1:443", string(secret.Data["apiServerURL"]))
 	assert.Equal(t, "CA", string(secret.Data["apiServerCA"]))
-	cfg, err := kube.ParseKubeconfig(secret.Data["value"])
+	cfg, err := clientconfig.ParseKubeconfig(secret.Data["value"])
 	require.NoError(t, err)
 	assert.Equal(t, "https://10.0.0.1:443", cfg.Host)
 	assert.Equal(t, "secret-token", cfg.BearerToken)
@@ -76,7 +76,7 @@ func TestKubeconfigSecretIsRepairedAndKeepsWhatIsNotOurs(t *testing.T) {
 	w.secrets.Add(edited)
 	require.NoError(t, w.pass())
 	secret := w.kubeconfig()
-	_, err := kube.ParseKubeconfig(secret.Data["value"])
+	_, err := clientconfig.ParseKubeconfig(secret.Data["value"])
 	require.NoError(t, err)
 	assert.Equal(t, []byte("kept"), secret.Data["mine"])
 	assert.Empty(t, secret.Annotations)
@@ -172,7 +172,7 @@ func TestOwnCredentialServesWithoutABootstrapAccount(t *testing.T) {
 			w.Hub = &test.hub
 			w.read = func(path string) ([]byte, error) { return []byte(files[path]), nil }
 			require.NoError(t, w.pass())
-			cfg, err := kube.ParseKubeconfig(w.kubeconfig().Data["value"])
+			cfg, err := clientconfig.ParseKubeconfig(w.kubeconfig().Data["value"])
 			require.NoError(t, err)
 			assert.Equal(t, test.token, cfg.BearerToken)
 			assert.Equal(t, test.cert, string(cfg.CertData))

@@ -10,7 +10,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 )
 
 // credential is a token, or a client certificate and its key.
@@ -24,7 +24,7 @@ func (c credential) empty() bool { return c.token == "" && len(c.cert) == 0 }
 // kubeconfig has everything in it: no file, no program, no second context.
 func (c credential) kubeconfig(server string, ca []byte) ([]byte, error) {
 	if c.token != "" {
-		return kube.BuildKubeconfig(server, ca, c.token, "")
+		return clientconfig.BuildKubeconfig(server, ca, c.token, "")
 	}
 	out := clientcmdapi.NewConfig()
 	out.Clusters["cluster"] = &clientcmdapi.Cluster{Server: server, CertificateAuthorityData: ca}

@@ -12,7 +12,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/config"
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientfactory"
 	"github.com/rancher/fleet/pkg/names"
 )
 
@@ -74,7 +74,7 @@ func secret(in input, kubeconfig []byte) *corev1.Secret {
 	want := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: names.LocalKubeconfigSecret, Namespace: in.config.Namespace}}
 	if in.secret != nil {
 		want = in.secret.DeepCopy()
-		kube.DropObjectSet(want)
+		clientfactory.DropObjectSet(want)
 	}
 	want.Labels = with(want.Labels, names.ManagedLabel, "true")
 	if want.Data == nil {

@@ -18,14 +18,14 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/process"
 )
 
 // Scrape reads the figures as a monitoring system does.
 func Scrape(t *testing.T, registry prometheus.Gatherer) map[string]*dto.MetricFamily {
 	t.Helper()
 	answer := httptest.NewRecorder()
-	kube.MetricsHandler(registry).ServeHTTP(answer, httptest.NewRequest("GET", "/metrics", nil))
+	process.MetricsHandler(registry).ServeHTTP(answer, httptest.NewRequest("GET", "/metrics", nil))
 	require.Equal(t, 200, answer.Code, answer.Body.String())
 	parser := expfmt.NewTextParser(model.UTF8Validation)
 	families, err := parser.TextToMetricFamilies(answer.Body)
