@@ -21,19 +21,20 @@ const envHostname = "HOSTNAME"
 func agentCommand() *cli.Command {
 	flags := connectionFlags("namespace of the agent and its secrets")
 	flags = append(flags,
-		&cli.StringFlag{Name: "agent-scope", EnvVars: []string{agentmanifest.EnvScope}, Usage: "tells agents of several hubs in one cluster apart"},
-		&cli.StringFlag{Name: "checkin-interval", EnvVars: []string{agentmanifest.EnvCheckinInterval}, Usage: "how often to report in the Cluster's status; 0 means 15m"},
-		&cli.StringFlag{Name: "heartbeat-interval", EnvVars: []string{agentmanifest.EnvHeartbeatInterval}, Usage: "how often to renew the heartbeat's Lease; 0 means 60s"},
-		&cli.BoolFlag{Name: "leader-elect", Value: true, Usage: "work only while leading"},
-		&cli.BoolFlag{Name: "ready", Usage: "only say whether the agent of this pod is ready to take over, as its readiness probe does"},
-		checkFlag("the agent of this namespace is registered and one of its pods leads"),
+		&cli.StringFlag{Name: "agent-scope", EnvVars: []string{agentmanifest.EnvScope}, Usage: "scope that distinguishes the agents of several hubs in one cluster"},
+		&cli.StringFlag{Name: "checkin-interval", EnvVars: []string{agentmanifest.EnvCheckinInterval}, Usage: "interval between Cluster status updates; 0 means 15m"},
+		&cli.StringFlag{Name: "heartbeat-interval", EnvVars: []string{agentmanifest.EnvHeartbeatInterval}, Usage: "interval between heartbeat Lease renewals; 0 means 60s"},
+		&cli.BoolFlag{Name: "leader-elect", Value: true, Usage: "enable leader election"},
+		&cli.BoolFlag{Name: "ready", Usage: "check that this pod is ready to take over, then exit (readiness probe)"},
+		checkFlag("the agent in this namespace is registered and has a leader"),
 	)
 	flags = append(flags, endpointFlags("FLEET_AGENT_METRICS_BIND_ADDRESS", "FLEET_AGENT_PROBE_BIND_ADDRESS")...)
 	return &cli.Command{
-		Name:   "agent",
-		Usage:  "run the agent of a downstream cluster",
-		Flags:  append(flags, debugFlags()...),
-		Action: runAgent,
+		Name:        "agent",
+		Usage:       "Run the agent of a downstream cluster",
+		Description: "Examples:\n\n   fleet agent --namespace cattle-fleet-system",
+		Flags:       append(flags, debugFlags()...),
+		Action:      runAgent,
 	}
 }
 

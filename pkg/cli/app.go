@@ -65,7 +65,7 @@ func newApp(out, errOut io.Writer) *cli.App {
 	app := &cli.App{
 		Name:           "fleet",
 		HelpName:       "fleet",
-		Usage:          "register clusters with a hub and keep them managed",
+		Usage:          "Register clusters with a hub and deploy bundles to them",
 		Version:        fmt.Sprintf("%s (%s)", version.Version, version.Commit),
 		Writer:         out,
 		ErrWriter:      errOut,
@@ -97,8 +97,9 @@ func newApp(out, errOut io.Writer) *cli.App {
 
 func versionCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "version",
-		Usage: "print the version",
+		Name:        "version",
+		Usage:       "Print the version",
+		Description: "Examples:\n\n   fleet version",
 		Action: func(c *cli.Context) error {
 			_, err := fmt.Fprintf(c.App.Writer, "fleet version %s (%s)\n", version.Version, version.Commit)
 			return err
@@ -109,8 +110,8 @@ func versionCommand() *cli.Command {
 // debugFlags are those of both roles.
 func debugFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.BoolFlag{Name: "debug", Usage: "log more"},
-		&cli.IntFlag{Name: "debug-level", Usage: "how much more, from 0 to 9"},
+		&cli.BoolFlag{Name: "debug", Usage: "enable debug logging"},
+		&cli.IntFlag{Name: "debug-level", Usage: "debug verbosity, from 0 to 9"},
 	}
 }
 

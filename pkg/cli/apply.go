@@ -22,12 +22,14 @@ import (
 func applyCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "apply",
-		Usage:     "create or update Bundles from local folders",
+		Usage:     "Create or update Bundles from local folders",
 		ArgsUsage: "NAME [PATH...]",
 		Description: "Reads each PATH (default: the current folder) as a GitRepo would, and names the Bundles NAME-PATH.\n" +
 			"With --output it prints them, including Helm values, and needs no cluster. With --label\n" +
 			fleet.RepoLabel + "=NAME it also prunes the other Bundles that have this label.\n\n" +
-			"   fleet apply -n fleet-default shop apps/shop\n   fleet apply -o - shop 'apps/*'",
+			"Examples:\n\n" +
+			"   fleet apply -n fleet-default shop apps/shop\n" +
+			"   fleet apply -o - shop 'apps/*'",
 		Flags:  applyFlags(),
 		Action: applyBundles,
 	}

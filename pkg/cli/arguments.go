@@ -28,7 +28,7 @@ func mistyped(_ *cli.Context, err error, _ bool) error { return &usage{err} }
 // needsCommand runs where no command was recognised.
 func needsCommand(c *cli.Context) error {
 	if word := c.Args().First(); word != "" {
-		return usagef("there is no command %.64q; %s knows %s", word, c.Command.HelpName, known(c.Command.Subcommands))
+		return usagef("unknown command %.64q; the commands of %s are %s", word, c.Command.HelpName, known(c.Command.Subcommands))
 	}
 	return cli.ShowSubcommandHelp(c)
 }
@@ -47,7 +47,7 @@ func known(commands []*cli.Command) string {
 func withoutArguments(action cli.ActionFunc) cli.ActionFunc {
 	return func(c *cli.Context) error {
 		if c.Args().Present() {
-			return usagef("%s takes no argument, and %.64q is one; see %s --help", c.Command.HelpName, c.Args().First(), c.Command.HelpName)
+			return usagef("%s takes no arguments, got %.64q; see %s --help", c.Command.HelpName, c.Args().First(), c.Command.HelpName)
 		}
 		return action(c)
 	}

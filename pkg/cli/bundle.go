@@ -19,23 +19,26 @@ const bundlePage = 25
 
 func bundleCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "bundle",
-		Usage: "see bundles, and how far they are on each cluster",
+		Name:        "bundle",
+		Usage:       "List bundles and explain their status",
+		Description: "Examples:\n\n   fleet bundle list\n   fleet bundle explain app",
 		Subcommands: []*cli.Command{
 			{
-				Name:   "list",
-				Usage:  "list bundles: how they are, and what they wait for",
-				Flags:  append(listFlags(), outputFlag()),
-				Action: listBundles,
+				Name:        "list",
+				Usage:       "List bundles with their state",
+				Description: "Examples:\n\n   fleet bundle list -n fleet-default",
+				Flags:       append(listFlags(), outputFlag()),
+				Action:      listBundles,
 			},
 			{
 				Name:      "explain",
-				Usage:     "tell of each cluster how far a bundle is there, what it waits for, and what went wrong",
+				Usage:     "Show a bundle's rollout status and errors on each cluster",
 				ArgsUsage: "NAME",
-				Description: "Tells the state of each cluster, its step and partition in the rollout, what it waits for and the last\n" +
-					"error of its agent; and which content the bundle has, and how large it is. What you may not read is called\n" +
-					"unknown. No value of a Secret is told.\n\n" +
-					"   fleet bundle explain app\n   fleet bundle explain fleet-default/app -o yaml",
+				Description: "Shows each cluster's state, rollout step, partition and last agent error, and the ID and size of the bundle's\n" +
+					"content. Anything you lack permission to read is reported as unknown. Secret values are never printed.\n\n" +
+					"Examples:\n\n" +
+					"   fleet bundle explain app\n" +
+					"   fleet bundle explain fleet-default/app -o yaml",
 				Flags:  append(workspaceFlags(), outputFlag()),
 				Action: explainBundle,
 			},

@@ -48,7 +48,7 @@ func (r *bundleReader) may(what, costs string, err error) error {
 	case err == nil:
 		return nil
 	case apierrors.IsForbidden(err):
-		r.facts.Unknown = append(r.facts.Unknown, fmt.Sprintf("you may not %s: %s", what, costs))
+		r.facts.Unknown = append(r.facts.Unknown, fmt.Sprintf("no permission to %s: %s", what, costs))
 		r.blind = true
 		return nil
 	}
@@ -68,14 +68,14 @@ func (r *bundleReader) readNamespaces() error {
 			r.facts.Namespaces[ns.Name] = ns
 		}
 	}
-	return r.may("list namespaces", "whether clusters' namespaces are theirs, and which namespaces a BundleNamespaceMapping opens", err)
+	return r.may("list namespaces", "which cluster owns each namespace, and which namespaces a BundleNamespaceMapping selects", err)
 }
 
 // readCandidates reads the clusters that the bundle may choose, and their groups.
 func (r *bundleReader) readCandidates() error {
 	bundle := r.facts.Bundle
 	mappings, err := allAsIs[fleet.BundleNamespaceMapping](r.ctx, r.hub, kindMapping, bundle.Namespace, metav1.ListOptions{})
-	if err = r.may("list bundlenamespacemappings", "clusters of other workspaces that the bundle may choose", err); err != nil {
+	if err = r.may("list bundlenamespacemappings", "clusters in other workspaces that the bundle can target", err); err != nil {
 		return err
 	}
 	r.blind = r.blind || target.MappingsProblem(bundle, mappings) != nil
@@ -84,11 +84,11 @@ func (r *bundleReader) readCandidates() error {
 		if namespace == bundle.Namespace && err != nil {
 			return fmt.Errorf("listing clusters: %w", err)
 		}
-		if err = r.may("list clusters of "+namespace, "whether the bundle chooses some of them", err); err != nil {
+		if err = r.may("list clusters in "+namespace, "whether the bundle targets any of them", err); err != nil {
 			return err
 		}
 		groups, err := allAsIs[fleet.ClusterGroup](r.ctx, r.hub, kindGroup, namespace, metav1.ListOptions{})
-		if err = r.may("list clustergroups of "+namespace, "what is said of targets that name a group is not right", err); err != nil {
+		if err = r.may("list clustergroups in "+namespace, "results for targets that name a group may be wrong", err); err != nil {
 			return err
 		}
 		r.facts.Clusters, r.facts.Groups = append(r.facts.Clusters, clusters...), append(r.facts.Groups, groups...)
@@ -98,7 +98,7 @@ func (r *bundleReader) readCandidates() error {
 
 func (r *bundleReader) readRestrictions() (err error) {
 	r.facts.Restrictions, err = allAsIs[fleet.GitRepoRestriction](r.ctx, r.hub, kindRestriction, r.facts.Bundle.Namespace, metav1.ListOptions{})
-	return r.may("list gitreporestrictions", "what they add to the options of bundles from a GitRepo", err)
+	return r.may("list gitreporestrictions", "the defaults they add to bundles from a GitRepo", err)
 }
 
 func (r *bundleReader) readPolicies() (err error) {
@@ -121,7 +121,7 @@ func (r *bundleReader) readValues() error {
 	if err == nil {
 		r.facts.Values = secret.Data
 	}
-	return r.may("get the Secret "+bundle.Namespace+"/"+bundle.Name, "the bundle's Helm values, and with them every version", err)
+	return r.may("get the Secret "+bundle.Namespace+"/"+bundle.Name, "the bundle's Helm values, and therefore every deployment ID", err)
 }
 
 func (r *bundleReader) readDeployments() (err error) {
@@ -131,7 +131,7 @@ func (r *bundleReader) readDeployments() (err error) {
 			r.facts.Deployments = append(r.facts.Deployments, bd)
 		}
 	})
-	return r.may("list bundledeployments", "what clusters have; all is told as if they had nothing", err)
+	return r.may("list bundledeployments", "what is deployed; the output assumes that nothing is", err)
 }
 
 // readOutside reads the clusters that have the bundle and can no longer be chosen.
@@ -157,7 +157,7 @@ func (r *bundleReader) readOutside() error {
 		if apierrors.IsNotFound(err) {
 			continue
 		}
-		if err = r.may("get cluster "+o.String(), "whether it may still have the bundle", err); err != nil {
+		if err = r.may("get cluster "+o.String(), "whether the bundle is still allowed there", err); err != nil {
 			return err
 		}
 		if cluster != nil {
@@ -172,7 +172,7 @@ func readContents(ctx context.Context, h *hub, facts *delivery.Facts) {
 	facts.Contents = map[string]*content.Manifest{}
 	for _, id := range delivery.Running(*facts) {
 		if len(facts.Contents) == maxContents {
-			facts.Unknown = append(facts.Unknown, fmt.Sprintf("clusters have more than %d contents: which files differ is not told of all", maxContents))
+			facts.Unknown = append(facts.Unknown, fmt.Sprintf("clusters use more than %d Contents: changed files are not listed for all of them", maxContents))
 			return
 		}
 		stored, err := oneAsIs[fleet.Content](ctx, h, kindContent, object{name: id})

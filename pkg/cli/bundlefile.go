@@ -37,7 +37,7 @@ func readInput(c *cli.Context, file string) ([]byte, error) {
 	case err != nil:
 		return nil, fmt.Errorf("reading %s: %w", name, err)
 	case len(data) > maxInput:
-		return nil, fmt.Errorf("%s is larger than %d bytes, and no API server takes so much: it is not the file of one bundle", name, maxInput)
+		return nil, fmt.Errorf("%s is larger than %d bytes, which no API server accepts: check that it is a Bundle file", name, maxInput)
 	case len(bytes.TrimSpace(data)) == 0:
 		return nil, fmt.Errorf("%s is empty", name)
 	}
@@ -102,7 +102,7 @@ func decodeBundle(c *cli.Context, file string, document userfile.Document) (*fle
 	bundle := &fleet.Bundle{}
 	strange, err := document.UnmarshalStrict(bundle)
 	if err != nil {
-		return nil, fmt.Errorf("%s is no Bundle: %w", file, err)
+		return nil, fmt.Errorf("%s is not a valid Bundle: %w", file, err)
 	}
 	noteStrange(c, file, strange)
 	if kind := bundle.Kind; kind != "" && kind != "Bundle" || bundle.APIVersion != "" && !strings.HasPrefix(bundle.APIVersion, fleet.SchemeGroupVersion.Group+"/") {
@@ -113,7 +113,7 @@ func decodeBundle(c *cli.Context, file string, document userfile.Document) (*fle
 	}
 	if typed := c.String(flagNamespace); typed != "" {
 		if bundle.Namespace != "" && bundle.Namespace != typed {
-			return nil, usagef("%s: metadata.namespace is %.64q, and -n %s is another", file, bundle.Namespace, typed)
+			return nil, usagef("%s: metadata.namespace is %.64q, which does not match -n %s", file, bundle.Namespace, typed)
 		}
 		bundle.Namespace = typed
 	}
@@ -123,6 +123,6 @@ func decodeBundle(c *cli.Context, file string, document userfile.Document) (*fle
 // noteStrange tells what in a file is not understood: most often it is mistyped.
 func noteStrange(c *cli.Context, file string, strange []string) {
 	if len(strange) > 0 {
-		note(c, "Not everything in %s is understood: %s", file, strings.Join(strange, ", "))
+		note(c, "Warning: %s: %s", file, strings.Join(strange, ", "))
 	}
 }

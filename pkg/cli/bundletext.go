@@ -30,19 +30,19 @@ func (t *explainText) bundleHead(e delivery.Explanation) {
 	}
 	t.line("Bundle %s/%s: %s%s, %s clusters ready, %s old", e.Workspace, e.Name, e.State, more, e.ReadyClusters, ago(&e.Created, t.now))
 	if e.Problem != "" {
-		t.wrapped("Nothing changes until this is mended: ", "  ", e.Problem)
+		t.wrapped("Blocked until this is fixed: ", "  ", e.Problem)
 	}
 	if e.Behind {
-		t.line("The hub has not looked at the bundle since it was changed.")
+		t.line("The hub has not reconciled the latest change to this bundle yet.")
 	}
 	t.wrapped("Content: ", "  ", contentText(e.Content))
 	switch r := e.Rollout; {
 	case r.WaitsFor != "":
-		t.wrapped("Rollout waits: ", "  ", r.WaitsFor)
+		t.wrapped("Rollout waiting: ", "  ", r.WaitsFor)
 	case len(e.Clusters) == 0:
-		t.line("No cluster gets it, and none has it; `fleet target --explain` tells why, of a file with the bundle.")
+		t.line("No cluster is targeted. To see why, run `fleet target --explain` on the Bundle file.")
 	default:
-		t.line("Rollout: unavailable are %d clusters, of at most %d", r.Unavailable, r.MaxUnavailable)
+		t.line("Rollout: %d clusters unavailable, maxUnavailable %d", r.Unavailable, r.MaxUnavailable)
 	}
 }
 
@@ -54,7 +54,7 @@ func contentText(c delivery.Content) string {
 	case c.ID == "":
 		return "none"
 	}
-	return fmt.Sprintf("%s, files: %d, size %s of at most %s", c.ID, c.Resources, bytesText(c.Size), bytesText(c.Limit))
+	return fmt.Sprintf("%s, files: %d, size %s (limit %s)", c.ID, c.Resources, bytesText(c.Size), bytesText(c.Limit))
 }
 
 func bytesText(n int) string {
@@ -74,7 +74,7 @@ func (t *explainText) rollout(r delivery.Rollout) {
 	}
 	t.line("")
 	t.table(func(table io.Writer) {
-		fmt.Fprintln(table, "PARTITION\tCLUSTERS\tUNAVAILABLE\tAT MOST")
+		fmt.Fprintln(table, "PARTITION\tCLUSTERS\tUNAVAILABLE\tMAX UNAVAILABLE")
 		for _, p := range r.Partitions {
 			fmt.Fprintf(table, "%s\t%d\t%d\t%d\n", cut(p.Name, maxWord), p.Clusters, p.Unavailable, p.MaxUnavailable)
 		}
@@ -136,6 +136,6 @@ func (t *explainText) clusterTroubles(list []delivery.Cluster) {
 		}
 	}
 	if more > 0 {
-		t.line("\nand %d more clusters; -o yaml has all", more)
+		t.line("\nand %d more clusters; use -o yaml to see all", more)
 	}
 }

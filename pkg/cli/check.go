@@ -27,23 +27,22 @@ const standardInput = "-"
 func checkCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "check",
-		Usage:     "look, before a cluster joins, whether it can",
+		Usage:     "Check whether a cluster can join the hub",
 		ArgsUsage: "KUBECONFIG|VALUES",
-		Description: "Looks at a kubeconfig as the hub would use it, or at the values of a registration token as an agent would that\n" +
-			"is installed with them, and says of each check what was found and what to do. The argument is a file, or - for\n" +
-			"standard input; what it is is told by its content. A Secret that holds one of the two is read as well. Nothing is\n" +
-			"written anywhere. The checks are made from this machine: run the command where the hub's or the agent's pods have\n" +
-			"the same way. The other side is looked at if --kubeconfig or --context names it; KUBECONFIG alone does not. It ends with 0\n" +
-			"if no check failed, and else with 1.\n\n" +
+		Description: "Tests a kubeconfig as the hub would use it, or a registration token's values as an agent would, and suggests a fix\n" +
+			"for each problem. Pass a file, or - for standard input, that contains either one or its Secret. Nothing is modified.\n\n" +
+			"The checks run from this machine, so use one with the same network access as the hub or agent pods. To check the\n" +
+			"other cluster too, pass --kubeconfig or --context; KUBECONFIG alone is not enough. Exits with 1 if a check fails.\n\n" +
+			"Examples:\n\n" +
 			"   fleet cluster check edge-1.kubeconfig\n" +
 			"   fleet cluster check --kubeconfig hub.kubeconfig edge-1.kubeconfig\n" +
 			"   fleet cluster check --context edge-1 values.yaml\n" +
 			"   kubectl -n fleet-default get secret edge-1-kubeconfig -o yaml | fleet cluster check -",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: flagKubeconfig, Usage: "kubeconfig of the other side, to be looked at too: of the hub for a kubeconfig, of the cluster that is to join for values"},
-			&cli.StringFlag{Name: flagContext, Usage: "context of the other side's kubeconfig"},
-			&cli.StringFlag{Name: flagTLSMode, Usage: "strict or system-store, in place of what the hub's configuration or the values say of agentTLSMode"},
-			&cli.StringFlag{Name: flagAgentNamespace, Usage: "namespace of the agent, where it is not that of the hub's controller"},
+			&cli.StringFlag{Name: flagKubeconfig, Usage: "kubeconfig of the other cluster to check: the hub when checking a kubeconfig, the downstream cluster when checking values"},
+			&cli.StringFlag{Name: flagContext, Usage: "kubeconfig context of the other cluster"},
+			&cli.StringFlag{Name: flagTLSMode, Usage: "override agentTLSMode: strict or system-store"},
+			&cli.StringFlag{Name: flagAgentNamespace, Usage: "namespace of the agent (default: that of the hub's controller)"},
 			&cli.StringFlag{Name: flagSystem, Value: names.DefaultSystemNamespace, Usage: "namespace of the hub's controller and its configuration"},
 			outputFlag(),
 		},
@@ -86,7 +85,7 @@ func otherSide(c *cli.Context) (*rest.Config, error) {
 	}
 	cfg, err := clientconfig.ForUser(c.String(flagKubeconfig), c.String(flagContext), "fleet/"+version.Version)
 	if err != nil {
-		return nil, fmt.Errorf("the other side cannot be looked at: %w", err)
+		return nil, fmt.Errorf("cannot check the other cluster: %w", err)
 	}
 	return cfg, nil
 }
@@ -96,7 +95,7 @@ func readDocument(path string, input io.Reader) ([]byte, error) {
 	if path != standardInput {
 		file, err := os.Open(path)
 		if err != nil {
-			return nil, fmt.Errorf("the file to look at: %w", err)
+			return nil, fmt.Errorf("opening the file to check: %w", err)
 		}
 		defer file.Close()
 		input = file

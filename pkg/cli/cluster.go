@@ -17,14 +17,16 @@ import (
 
 func clusterCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "cluster",
-		Usage: "see the clusters of a hub and how far they are, check one before it joins, order agents anew, and take access away",
+		Name:        "cluster",
+		Usage:       "List, check, redeploy and revoke clusters",
+		Description: "Examples:\n\n   fleet cluster list\n   fleet cluster explain edge-1",
 		Subcommands: []*cli.Command{
 			{
-				Name:   "list",
-				Usage:  "list clusters: how they are, how they joined, what their agents report",
-				Flags:  append(listFlags(), outputFlag()),
-				Action: listClusters,
+				Name:        "list",
+				Usage:       "List clusters with their state and last heartbeat",
+				Description: "Examples:\n\n   fleet cluster list\n   fleet cluster list -n fleet-default -o yaml",
+				Flags:       append(listFlags(), outputFlag()),
+				Action:      listClusters,
 			},
 			explainCommand(),
 			redeployCommand(),

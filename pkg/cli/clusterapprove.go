@@ -14,12 +14,13 @@ import (
 func clusterApproveCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "approve",
-		Usage:     "say that a cluster has one agent, which the hub doubts",
+		Usage:     "Clear the CloneSuspected state of a cluster",
 		ArgsUsage: "NAME",
-		Description: "Two agents seemed to use the one credential of the cluster: its AgentConnected says CloneSuspected, and it is given\n" +
-			"nothing new. End the copy first, or find that there is none. What this takes off comes back if they go on.\n\n" +
+		Description: "When two agents appear to share a cluster's credential, its AgentConnected condition reports CloneSuspected and it\n" +
+			"receives no updates. First stop the clone, or confirm that there is none. The state returns if both keep running.\n\n" +
+			"Examples:\n\n" +
 			"   fleet cluster approve edge-1 -n fleet-default",
-		Flags:  append(workspaceFlags(), outputFlag(), &cli.BoolFlag{Name: flagDryRun, Usage: "show what is suspected, and approve nothing"}),
+		Flags:  append(workspaceFlags(), outputFlag(), &cli.BoolFlag{Name: flagDryRun, Usage: "show the suspected clone without approving"}),
 		Action: approveCluster,
 	}
 }
@@ -49,7 +50,7 @@ func approveCluster(c *cli.Context) error {
 	}
 	clone, suspected := registration.CloneOf(cluster.Annotations)
 	if !suspected {
-		return fmt.Errorf("cluster %s: there is nothing to approve, the hub suspects no second agent; a request that waits is approved with `fleet registration approve`", o)
+		return fmt.Errorf("cluster %s: nothing to approve, no clone is suspected; to approve a pending ClusterRegistration, use `fleet registration approve`", o)
 	}
 	done := approval{Workspace: o.workspace, Name: o.name, Suspected: clone.Why, Instances: clone.Instances, Approved: !c.Bool(flagDryRun)}
 	if done.Approved {
@@ -57,7 +58,7 @@ func approveCluster(c *cli.Context) error {
 		change := map[string]any{"metadata": map[string]any{"annotations": map[string]any{names.CloneAnnotation: nil}}}
 		err := patchCluster(c.Context, h, cluster, "annotation "+names.CloneAnnotation, change, func(now *fleet.Cluster) error {
 			if now.Annotations[names.CloneAnnotation] != shown {
-				return fmt.Errorf("the suspicion against cluster %s has changed since it was read: look at it again", o)
+				return fmt.Errorf("the CloneSuspected details of cluster %s changed since they were read: review them again", o)
 			}
 			return nil
 		})
@@ -66,9 +67,9 @@ func approveCluster(c *cli.Context) error {
 		}
 	}
 	return present(c, done, func(out io.Writer) error {
-		text := "was suspected, and is approved: it gets what waits for it"
+		text := "approved, updates resume; the suspected clone was"
 		if !done.Approved {
-			text = "nothing was written; suspected is"
+			text = "nothing was written; the suspected clone is"
 		}
 		_, err := fmt.Fprintf(out, "%s/%s: %s (%s)\n", done.Workspace, done.Name, text, printable(clone.Message(cluster), maxSentence))
 		return err

@@ -15,12 +15,14 @@ const flagSystem = "system-namespace"
 func explainCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "explain",
-		Usage:     "tell how far a cluster's registration is, what it waits for, and what happens next",
+		Usage:     "Show a cluster's registration progress and next step",
 		ArgsUsage: "NAME",
-		Description: "Tells each step of the handshake with its time, the last error of each side as far as the hub knows it,\n" +
-			"what ends some day, and the requests that a person has to decide about. What you may not read is called\n" +
-			"unknown. NAME may also be that of a cluster which has no Cluster yet and only asks to be registered.\n\n" +
-			"   fleet cluster explain edge-1\n   fleet cluster explain fleet-local/local -o yaml",
+		Description: "Shows each registration step, the last known hub and agent errors, expiry dates, and ClusterRegistrations that\n" +
+			"need approval. Anything you lack permission to read is reported as unknown. NAME can also be a cluster that has\n" +
+			"requested registration but has no Cluster object yet.\n\n" +
+			"Examples:\n\n" +
+			"   fleet cluster explain edge-1\n" +
+			"   fleet cluster explain fleet-local/local -o yaml",
 		Flags: append(workspaceFlags(), outputFlag(),
 			&cli.StringFlag{Name: flagSystem, Value: names.DefaultSystemNamespace, Usage: "namespace of the hub's controller and its configuration"}),
 		Action: explainCluster,

@@ -79,7 +79,7 @@ func (r factReader) elsewhere(f explain.Facts, anywhere bool) (explain.Facts, er
 		}
 	}
 	if f.Requests.Unknown != "" {
-		return f, fmt.Errorf("there is no Cluster %s in workspace %s, and whether one is asked for is unknown: %s", f.Name, f.Workspace, f.Requests.Unknown)
+		return f, fmt.Errorf("there is no Cluster %s in workspace %s, and its ClusterRegistrations cannot be checked: %s", f.Name, f.Workspace, f.Requests.Unknown)
 	}
 	return f, r.missing(r.ctx, kindCluster, object{f.Workspace, f.Name})
 }
@@ -168,7 +168,7 @@ func (r factReader) hubFacts(f *explain.Facts) {
 		}
 	}
 	if apierrors.IsNotFound(err) {
-		f.Hub.Unknown = fmt.Sprintf("there is no ConfigMap %s in namespace %s; --%s names another", names.ControllerConfigMap, r.system, flagSystem)
+		f.Hub.Unknown = fmt.Sprintf("there is no ConfigMap %s in namespace %s; select another with --%s", names.ControllerConfigMap, r.system, flagSystem)
 		return
 	}
 	f.Hub.Unknown = unknown(err, "get configmaps", r.system)
@@ -220,7 +220,7 @@ func unknown(err error, what, namespace string) string {
 	case err == nil:
 		return ""
 	case apierrors.IsForbidden(err):
-		return fmt.Sprintf("you may not %s in namespace %s", what, namespace)
+		return fmt.Sprintf("no permission to %s in namespace %s", what, namespace)
 	}
 	return fmt.Sprint(shown(fmt.Sprintf("%s in namespace %s: %v", what, namespace, err)))
 }

@@ -21,16 +21,17 @@ const flagEvery = "all"
 func redeployCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "redeploy",
-		Usage:     "have the agents of clusters deployed anew",
+		Usage:     "Redeploy the agents of clusters",
 		ArgsUsage: "NAME...",
-		Description: "Raises spec.redeployAgentGeneration of each Cluster. The hub puts the agent of a cluster that it imports there\n" +
-			"once more, at once, over the one that runs; its pod is replaced. The agent of a cluster that joined by itself is\n" +
-			"replaced by its bundle.\n\n" +
-			"   fleet cluster redeploy edge-1 edge-2\n   fleet cluster redeploy --all -n fleet-default",
+		Description: "Increments spec.redeployAgentGeneration of each Cluster. On an imported cluster, the hub immediately reapplies the\n" +
+			"agent and replaces its pod. On a cluster that joined with a token, the agent bundle replaces the agent.\n\n" +
+			"Examples:\n\n" +
+			"   fleet cluster redeploy edge-1 edge-2\n" +
+			"   fleet cluster redeploy --all -n fleet-default",
 		Flags: append(workspaceFlags(), outputFlag(),
-			&cli.BoolFlag{Name: flagEvery, Usage: "all clusters of the workspace"},
-			&cli.BoolFlag{Name: flagAll, Aliases: []string{"A"}, Usage: "with --all: those of every workspace"},
-			&cli.BoolFlag{Name: flagDryRun, Usage: "say what would be done, and do nothing"}),
+			&cli.BoolFlag{Name: flagEvery, Usage: "redeploy all clusters in the workspace"},
+			&cli.BoolFlag{Name: flagAll, Aliases: []string{"A"}, Usage: "with --all, include every workspace"},
+			&cli.BoolFlag{Name: flagDryRun, Usage: "preview the result without changing anything"}),
 		Action: redeployClusters,
 	}
 }
@@ -47,9 +48,9 @@ type redeployed struct {
 func redeployClusters(c *cli.Context) error {
 	switch {
 	case c.Bool(flagEvery) && c.Args().Present():
-		return usagef("give names or --%s, not both", flagEvery)
+		return usagef("specify names or --%s, not both", flagEvery)
 	case !c.Bool(flagEvery) && c.Bool(flagAll):
-		return usagef("-A goes with --%s", flagEvery)
+		return usagef("-A requires --%s", flagEvery)
 	}
 	least := 1
 	if c.Bool(flagEvery) {
@@ -106,7 +107,7 @@ func clustersMeant(c *cli.Context, h *hub, typed []object) (clusters []*fleet.Cl
 		clusters = append(clusters, &all[i])
 	}
 	if len(clusters) == 0 {
-		return nil, nil, errors.New("there are no clusters to redeploy; -n names another workspace, -A takes all")
+		return nil, nil, errors.New("there are no clusters to redeploy; use -n for another workspace or -A for all")
 	}
 	return clusters, nil, nil
 }
@@ -115,14 +116,14 @@ func redeploy(c *cli.Context, h *hub, cluster *fleet.Cluster) (redeployed, error
 	one := redeployed{Workspace: cluster.Namespace, Name: cluster.Name}
 	if why := notRedeployed(cluster); why != "" {
 		if !c.Bool(flagEvery) {
-			return redeployed{}, fmt.Errorf("cluster %s/%s is not redeployed: %s", cluster.Namespace, cluster.Name, why)
+			return redeployed{}, fmt.Errorf("cannot redeploy cluster %s/%s: %s", cluster.Namespace, cluster.Name, why)
 		}
-		one.Result = "left alone: " + why
+		one.Result = "skipped: " + why
 		return one, nil
 	}
 	one.Result = whatFollows(cluster)
 	if c.Bool(flagDryRun) {
-		one.Result = "would be: " + one.Result
+		one.Result = "dry run: " + one.Result
 		return one, nil
 	}
 	generation, err := raise(c.Context, h, cluster)
@@ -139,7 +140,7 @@ func notRedeployed(c *fleet.Cluster) string {
 	case c.DeletionTimestamp != nil:
 		return "it is being deleted"
 	case registration.IsManagedElsewhere(c):
-		return "another manager has it (label fleet.cattle.io/cluster-management)"
+		return "it is managed externally (label fleet.cattle.io/cluster-management)"
 	case c.Spec.Revoked:
 		return "it is revoked (spec.revoked)"
 	}
@@ -149,9 +150,9 @@ func notRedeployed(c *fleet.Cluster) string {
 // whatFollows says what the hub does next.
 func whatFollows(c *fleet.Cluster) string {
 	if registration.JoinMethod(c) == registration.JoinedByAgent {
-		return "its agent is replaced by its bundle"
+		return "the agent bundle will replace its agent"
 	}
-	return "the hub puts the agent there once more, and its pod is replaced"
+	return "the hub will redeploy the agent and replace its pod"
 }
 
 // raise makes the generation one more than it is. Somebody else may do the same at the same time.
@@ -180,10 +181,10 @@ func raise(ctx context.Context, h *hub, cluster *fleet.Cluster) (int64, error) {
 			return 0, err
 		}
 		if cluster.UID != uid {
-			return 0, fmt.Errorf("cluster %s was deleted and made anew meanwhile: repeat the command if the new one is meant", name)
+			return 0, fmt.Errorf("cluster %s was deleted and recreated: run the command again to apply it to the new one", name)
 		}
 	}
-	return 0, fmt.Errorf("raising spec.redeployAgentGeneration of cluster %s: %w", name, err)
+	return 0, fmt.Errorf("incrementing spec.redeployAgentGeneration of cluster %s: %w", name, err)
 }
 
 func printRedeployed(out io.Writer, done []redeployed) error {

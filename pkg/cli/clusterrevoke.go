@@ -25,20 +25,21 @@ const flagCutWatches = "cut-watches"
 func revokeFlags() []cli.Flag {
 	return append(workspaceFlags(), outputFlag(),
 		&cli.DurationFlag{Name: flagTimeout, Value: time.Minute, Usage: "how long to wait for the hub"},
-		&cli.BoolFlag{Name: flagDryRun, Usage: "say what would be done, and do nothing"})
+		&cli.BoolFlag{Name: flagDryRun, Usage: "preview the result without changing anything"})
 }
 
 func revokeCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "revoke",
-		Usage:     "take a cluster's access to the hub away, and keep it away",
+		Usage:     "Revoke a cluster's access to the hub",
 		ArgsUsage: "NAME",
-		Description: "Sets spec.revoked of the Cluster, and waits until the hub says that nothing is left of what its agent was given. What\n" +
-			"runs on the cluster stays. A watch on BundleDeployments that is open goes on until it ends by itself: --cut-watches ends\n" +
-			"those of all agents, by a change of the description of the kind. They list again, and those that may go on.\n\n" +
+		Description: "Sets spec.revoked on the Cluster and waits until the hub has revoked the agent's credentials and permissions.\n" +
+			"Workloads keep running. Open BundleDeployment watches continue until they time out. --cut-watches closes them for\n" +
+			"all agents by updating the CRD's description; agents that still have access reconnect.\n\n" +
+			"Examples:\n\n" +
 			"   fleet cluster revoke edge-1 -n fleet-default --cut-watches",
 		Flags: append(revokeFlags(),
-			&cli.BoolFlag{Name: flagCutWatches, Usage: "end all watches on BundleDeployments; needs the right to get and update CustomResourceDefinitions"}),
+			&cli.BoolFlag{Name: flagCutWatches, Usage: "close all BundleDeployment watches; requires permission to get and update CRDs"}),
 		Action: func(c *cli.Context) error { return revokeCluster(c, true) },
 	}
 }
@@ -46,9 +47,10 @@ func revokeCommand() *cli.Command {
 func readmitCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "readmit",
-		Usage:     "let a cluster that was revoked come back",
+		Usage:     "Allow a revoked cluster to register again",
 		ArgsUsage: "NAME",
-		Description: "Takes spec.revoked off the Cluster, and waits until the hub has a new namespace for it. Its agent has to register anew.\n\n" +
+		Description: "Clears spec.revoked on the Cluster and waits for its new namespace on the hub. The agent must register again.\n\n" +
+			"Examples:\n\n" +
 			"   fleet cluster readmit edge-1 -n fleet-default",
 		Flags:  revokeFlags(),
 		Action: func(c *cli.Context) error { return revokeCluster(c, false) },
@@ -94,7 +96,7 @@ func revokeCluster(c *cli.Context, revoked bool) error {
 		tokens = h.livingTokens(c, cluster)
 	}
 	if c.Bool(flagDryRun) {
-		would := revocationOf(cluster, "would be: "+intention(c, cluster, revoked))
+		would := revocationOf(cluster, "dry run: "+intention(c, cluster, revoked))
 		would.Tokens = tokens
 		return presentRevocation(c, would)
 	}
@@ -130,7 +132,7 @@ func presentRevocation(c *cli.Context, r revocation) error {
 	return present(c, r, func(out io.Writer) error {
 		_, err := fmt.Fprintf(out, "%s/%s: %s\n", r.Workspace, r.Name, r.Result)
 		if err == nil && len(r.Tokens) > 0 {
-			_, err = fmt.Fprintf(out, "Who has the cluster may have these registration tokens too, with which it can come back as another one: `fleet token delete %s -n %s` takes them away; what is registered stays.\n",
+			_, err = fmt.Fprintf(out, "Anyone who controls the cluster may also hold registration tokens and rejoin under another name. Delete them with `fleet token delete %s -n %s`; registered clusters are not affected.\n",
 				strings.Join(r.Tokens, " "), r.Workspace)
 		}
 		return err
@@ -141,9 +143,9 @@ func presentRevocation(c *cli.Context, r revocation) error {
 func notRevoked(c *fleet.Cluster, revoked bool) string {
 	switch {
 	case !revoked && c.DeletionTimestamp != nil: // to revoke it ends the access that it has until its bundles are removed
-		return "it is being deleted, which takes its access away; condition Processed says what that waits for"
+		return "it is being deleted, which revokes its access; see its Processed condition for progress"
 	case registration.IsManagedElsewhere(c):
-		return "another manager has it (label fleet.cattle.io/cluster-management)"
+		return "it is managed externally (label fleet.cattle.io/cluster-management)"
 	case !revoked && !c.Spec.Revoked:
 		return "it is not revoked"
 	}
@@ -154,17 +156,17 @@ func notRevoked(c *fleet.Cluster, revoked bool) string {
 func intention(c *cli.Context, cluster *fleet.Cluster, revoked bool) string {
 	switch {
 	case revoked && cluster.DeletionTimestamp != nil:
-		return "its agent has lost its access to the hub; what keeps it away goes with the Cluster, which is being deleted"
+		return "its agent has lost its access to the hub; the Cluster is being deleted, after which it can register again"
 	case revoked && c.Bool(flagCutWatches):
-		return "its agent has lost its access to the hub; all watches on BundleDeployments were ended"
+		return "its agent has lost its access to the hub; all watches on BundleDeployments were closed"
 	case revoked:
-		return "its agent has lost its access to the hub; a watch on the BundleDeployments of namespace " + orDash(cluster.Status.Namespace) +
-			" that was open goes on until it ends, and sees no secret and nothing new (--" + flagCutWatches + " ends it)"
+		return "its agent has lost its access to the hub; an open BundleDeployment watch in namespace " + orDash(cluster.Status.Namespace) +
+			" continues until it times out, but receives no Secrets or updates (--" + flagCutWatches + " closes it)"
 	case registration.JoinMethod(cluster) == registration.JoinedByAgent:
 		return fmt.Sprintf("readmitted; its agent needs the values of a new token: `fleet token create NAME -n %s --cluster-name %s --wait`, then `fleet token values`",
 			cluster.Namespace, cluster.Name)
 	}
-	return "readmitted; the hub imports it again by itself"
+	return "readmitted; the hub will import it again automatically"
 }
 
 // writeRevoked writes the mark onto exactly the Cluster that was looked at.
@@ -199,14 +201,14 @@ func patchCluster(ctx context.Context, h *hub, cluster *fleet.Cluster, what stri
 			return err
 		}
 		if cluster.UID != uid {
-			return fmt.Errorf("cluster %s was deleted and made anew meanwhile: repeat the command if the new one is meant", name)
+			return fmt.Errorf("cluster %s was deleted and recreated: run the command again to apply it to the new one", name)
 		}
 		if same != nil {
 			if err := same(cluster); err != nil {
 				return err
 			}
 		}
-		err = errors.New("others write to it all the time")
+		err = errors.New("too many conflicting updates")
 	}
 	if err != nil {
 		return fmt.Errorf("writing %s of cluster %s: %w", what, name, err)
@@ -218,7 +220,7 @@ func patchCluster(ctx context.Context, h *hub, cluster *fleet.Cluster, what stri
 // ends with it at the latest: what was seen of it last is returned then.
 func awaitRevoked(c *cli.Context, h *hub, cluster *fleet.Cluster, revoked bool) (*fleet.Cluster, error) {
 	o, ordered := object{cluster.Namespace, cluster.Name}, cluster.UID
-	last := errors.New("the hub says nothing of it: does its controller run?")
+	last := errors.New("the hub has reported no status: check that its controller is running")
 	timeout := c.Duration(flagTimeout)
 	err := wait.PollUntilContextTimeout(c.Context, lookAgain, timeout, true, func(ctx context.Context) (bool, error) {
 		found, err := readOne[fleet.Cluster](ctx, h, kindCluster, o)
@@ -227,9 +229,9 @@ func awaitRevoked(c *cli.Context, h *hub, cluster *fleet.Cluster, revoked bool) 
 			cluster.Spec.Revoked, cluster.DeletionTimestamp = true, &metav1.Time{Time: time.Now()}
 			return true, nil
 		case err == nil && found.UID != ordered:
-			return false, fmt.Errorf("cluster %s was deleted and made anew meanwhile: repeat the command if the new one is meant", o)
+			return false, fmt.Errorf("cluster %s was deleted and recreated: run the command again to apply it to the new one", o)
 		case apierrors.IsNotFound(err):
-			return false, fmt.Errorf("cluster %s was deleted while it was waited for", o)
+			return false, fmt.Errorf("cluster %s was deleted while waiting for it", o)
 		case apierrors.IsForbidden(err) || apierrors.IsUnauthorized(err):
 			return false, fmt.Errorf("waiting for cluster %s: %w", o, err)
 		case err != nil && ctx.Err() == nil:
@@ -241,10 +243,10 @@ func awaitRevoked(c *cli.Context, h *hub, cluster *fleet.Cluster, revoked bool) 
 		cluster = found
 		said := conditions.GetCondition(found.Status.Conditions, fleet.ClusterConditionRevoked)
 		if said != nil && said.Message != "" {
-			last = fmt.Errorf("the hub says: %s: %s", said.Reason, said.Message)
+			last = fmt.Errorf("the hub reports: %s: %s", said.Reason, said.Message)
 		}
 		if found.Spec.Revoked != revoked {
-			return false, fmt.Errorf("somebody else has set spec.revoked of cluster %s to %t meanwhile", o, found.Spec.Revoked)
+			return false, fmt.Errorf("another client set spec.revoked of cluster %s to %t", o, found.Spec.Revoked)
 		}
 		if revoked {
 			return conditions.IsTrue(found.Status.Conditions, fleet.ClusterConditionRevoked), nil
@@ -252,7 +254,7 @@ func awaitRevoked(c *cli.Context, h *hub, cluster *fleet.Cluster, revoked bool) 
 		return said != nil && said.Reason == "Readmitted", nil
 	})
 	if errors.Is(err, context.DeadlineExceeded) && c.Context.Err() == nil {
-		return cluster, fmt.Errorf("cluster %s: spec.revoked is %t, and holds; waited %s in vain for the hub to carry that out: %w", o, revoked, timeout, last)
+		return cluster, fmt.Errorf("cluster %s: spec.revoked remains %t, but timed out after %s waiting for the hub to apply it: %w", o, revoked, timeout, last)
 	}
 	return cluster, err
 }

@@ -37,7 +37,7 @@ func (h *hub) livingTokens(c *cli.Context, cluster *fleet.Cluster) []string {
 		return nil
 	}))
 	if err != nil {
-		fmt.Fprintf(c.App.ErrWriter, "Whether a registration token lives by which cluster %s could come back is not known: %v\n", cluster.Name, err)
+		fmt.Fprintf(c.App.ErrWriter, "Cannot check for registration tokens that would let cluster %s rejoin: %v\n", cluster.Name, err)
 	}
 	return slices.Sorted(maps.Keys(living))
 }

@@ -54,9 +54,10 @@ complete -c fleet -n 'contains -- (commandline -opc)[-1] --kubeconfig --bundle-f
 func completionCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "completion",
-		Usage:     "print a script that teaches a shell to complete fleet's commands, flags and names",
+		Usage:     "Print a shell completion script",
 		ArgsUsage: "bash|zsh|fish",
-		Description: "Names of clusters, tokens, requests and bundles are asked from the hub, for at most two seconds.\n\n" +
+		Description: "Completes commands, flags and object names. Names are fetched from the hub with a two-second timeout.\n\n" +
+			"Examples:\n\n" +
 			"   source <(fleet completion bash)      # in ~/.bashrc\n" +
 			"   source <(fleet completion zsh)       # in ~/.zshrc, after compinit\n" +
 			"   fleet completion fish | source       # in config.fish",
@@ -67,7 +68,7 @@ func completionCommand() *cli.Command {
 			}
 			script, ok := completionScripts[c.Args().First()]
 			if !ok {
-				return usagef("there is no completion for %.32q, but for %s", c.Args().First(), strings.Join(known, ", "))
+				return usagef("unsupported shell %.32q; use one of %s", c.Args().First(), strings.Join(known, ", "))
 			}
 			_, err := fmt.Fprint(c.App.Writer, script)
 			return err

@@ -37,16 +37,16 @@ type hub struct {
 // contextFlags say which hub a person means.
 func contextFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: flagKubeconfig, Usage: "kubeconfig of the hub; without it as kubectl finds it"},
-		&cli.StringFlag{Name: flagContext, Usage: "context of the kubeconfig; without it the current one"},
+		&cli.StringFlag{Name: flagKubeconfig, Usage: "kubeconfig of the hub (default: the same as kubectl)"},
+		&cli.StringFlag{Name: flagContext, Usage: "kubeconfig context (default: the current context)"},
 	}
 }
 
 // listFlags are those of verbs that list: all workspaces, unless one is named.
 func listFlags() []cli.Flag {
 	return append(contextFlags(),
-		&cli.StringFlag{Name: flagNamespace, Aliases: []string{"n"}, Usage: "workspace; without it all of them, or, where you may not list them all, the usual one"},
-		&cli.BoolFlag{Name: flagAll, Aliases: []string{"A"}, Usage: "all workspaces, and nothing less"},
+		&cli.StringFlag{Name: flagNamespace, Aliases: []string{"n"}, Usage: "workspace (default: all, or your default workspace if you lack permission to list all)"},
+		&cli.BoolFlag{Name: flagAll, Aliases: []string{"A"}, Usage: "list all workspaces, and fail if that is not permitted"},
 	)
 }
 
@@ -54,7 +54,7 @@ func listFlags() []cli.Flag {
 func workspaceFlags() []cli.Flag {
 	return append(contextFlags(),
 		&cli.StringFlag{Name: flagNamespace, Aliases: []string{"n"},
-			Usage: "workspace; without it the namespace of the kubeconfig's context if that is a workspace, else " + names.DefaultWorkspace},
+			Usage: "workspace; defaults to the context's namespace if that is a workspace, otherwise " + names.DefaultWorkspace},
 	)
 }
 
@@ -65,7 +65,7 @@ func connect(c *cli.Context) (*hub, error) {
 
 func newHub(kubeconfig, context string) (*hub, error) {
 	if known := clientconfig.UserContexts(kubeconfig); context != "" && len(known) > 0 && !slices.Contains(known, context) {
-		return nil, fmt.Errorf("--%s is %.64q: the kubeconfig has no such context, but %s", flagContext, context, printable(strings.Join(known, ", "), maxSentence))
+		return nil, fmt.Errorf("--%s is %.64q: the kubeconfig has no such context; available: %s", flagContext, context, printable(strings.Join(known, ", "), maxSentence))
 	}
 	cfg, err := clientconfig.ForUser(kubeconfig, context, "fleet/"+version.Version)
 	if err != nil {
@@ -127,7 +127,7 @@ func (h *hub) listed(c *cli.Context, list func(namespace string) error) (string,
 	if alone := list(namespace); alone != nil {
 		return namespace, alone
 	}
-	note(c, "You may not list all workspaces; this is %s.", namespace)
+	note(c, "No permission to list all workspaces; showing %s.", namespace)
 	return namespace, nil
 }
 

@@ -36,13 +36,13 @@ const (
 // endpointFlags are those of both roles. An address that is taken is bound later, not a failure.
 func endpointFlags(metricsEnv, healthEnv string) []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: flagMetricsBindAddress, EnvVars: []string{metricsEnv}, Value: defaultMetricsAddress, DefaultText: offOutside(defaultMetricsAddress), Usage: "where to serve /metrics; 0 turns it off"},
-		&cli.StringFlag{Name: flagHealthBindAddress, EnvVars: []string{healthEnv}, Value: defaultHealthAddress, DefaultText: offOutside(defaultHealthAddress), Usage: "where to serve /healthz and /readyz; 0 turns it off"},
-		&cli.BoolFlag{Name: "disable-metrics", Usage: "serve no metrics"},
+		&cli.StringFlag{Name: flagMetricsBindAddress, EnvVars: []string{metricsEnv}, Value: defaultMetricsAddress, DefaultText: offOutside(defaultMetricsAddress), Usage: "listen address for /metrics; 0 disables it"},
+		&cli.StringFlag{Name: flagHealthBindAddress, EnvVars: []string{healthEnv}, Value: defaultHealthAddress, DefaultText: offOutside(defaultHealthAddress), Usage: "listen address for /healthz and /readyz; 0 disables it"},
+		&cli.BoolFlag{Name: "disable-metrics", Usage: "disable the metrics endpoint"},
 	}
 }
 
-func offOutside(address string) string { return address + "; with --kubeconfig nowhere" }
+func offOutside(address string) string { return address + "; disabled with --kubeconfig" }
 
 // metricsAddress and healthAddress are where to serve. A process that was pointed at a cluster from outside serves nothing
 // unless it is told to: there may be several on one machine, and it has an address that others can reach.
@@ -65,8 +65,8 @@ func address(c *cli.Context, flag string) string {
 // connectionFlags say which cluster a role works with.
 func connectionFlags(namespace string) []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "kubeconfig", Usage: "kubeconfig to use; without it the account of the pod"},
-		&cli.StringFlag{Name: "context", Usage: "context of the kubeconfig; without it the current one"},
+		&cli.StringFlag{Name: "kubeconfig", Usage: "kubeconfig to use (default: the pod's ServiceAccount)"},
+		&cli.StringFlag{Name: "context", Usage: "kubeconfig context (default: the current context)"},
 		&cli.StringFlag{Name: "namespace", EnvVars: []string{envNamespace}, Usage: namespace},
 	}
 }
@@ -74,13 +74,14 @@ func connectionFlags(namespace string) []cli.Flag {
 func controllerCommand() *cli.Command {
 	flags := connectionFlags("namespace of the controller and its configuration")
 	flags = append(flags, &cli.BoolFlag{Name: "disable-bootstrap", Usage: "do not register the hub itself"})
-	flags = append(flags, checkFlag("the hub of this namespace works"))
+	flags = append(flags, checkFlag("the hub in this namespace is healthy"))
 	flags = append(flags, endpointFlags("FLEET_METRICS_BIND_ADDRESS", "FLEET_HEALTH_BIND_ADDRESS")...)
 	return &cli.Command{
-		Name:   "controller",
-		Usage:  "run the hub",
-		Flags:  append(flags, debugFlags()...),
-		Action: runController,
+		Name:        "controller",
+		Usage:       "Run the hub controllers",
+		Description: "Examples:\n\n   fleet controller --namespace cattle-fleet-system",
+		Flags:       append(flags, debugFlags()...),
+		Action:      runController,
 	}
 }
 
@@ -136,7 +137,7 @@ func agentReplicas(text string) int32 {
 	}
 	replicas, err := strconv.ParseInt(text, 10, 32)
 	if err != nil || replicas < 1 {
-		logrus.Warnf("%s (agent.replicas of the chart) is %.32q: it must be a number from 1; agents get 1 replica", envAgentReplicas, text)
+		logrus.Warnf("%s (agent.replicas of the chart) is %.32q: it must be a positive number; agents get 1 replica", envAgentReplicas, text)
 		return 1
 	}
 	return int32(replicas)

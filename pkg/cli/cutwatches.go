@@ -36,11 +36,11 @@ func cutWatches(ctx context.Context, h *hub, now time.Time) error {
 		}
 	}
 	if apierrors.IsForbidden(err) {
-		return fmt.Errorf("its watches were not cut: that needs the right to get and update CustomResourceDefinition %s, which you have not; repeat the command as somebody who has: %w",
+		return fmt.Errorf("its watches were not closed: you need permission to get and update CustomResourceDefinition %s; run the command again as a user who has it: %w",
 			names.DeploymentDefinition, err)
 	}
 	if err != nil {
-		return fmt.Errorf("its watches were not cut: CustomResourceDefinition %s: %w", names.DeploymentDefinition, err)
+		return fmt.Errorf("its watches were not closed: CustomResourceDefinition %s: %w", names.DeploymentDefinition, err)
 	}
 	return nil
 }

@@ -23,12 +23,12 @@ func printDecided(out io.Writer, r explain.Request, cluster *fleet.Cluster) erro
 		row("sent by", r.Requester)
 		row("token", r.Token)
 		for i, line := range wrap(reasoned(r.Reason, r.Message), widthLine) {
-			row([]string{"the hub says", ""}[min(i, 1)], line)
+			row([]string{"hub status", ""}[min(i, 1)], line)
 		}
 		if r.NewCluster != "" {
 			row("new cluster", r.NewCluster)
-			row("  labels asked for", labelsText(r.Labels))
-			row("  not given", strings.Join(r.DroppedLabels, ", "))
+			row("  requested labels", labelsText(r.Labels))
+			row("  dropped labels", strings.Join(r.DroppedLabels, ", "))
 			return
 		}
 		row("cluster", r.Cluster)
@@ -36,9 +36,9 @@ func printDecided(out io.Writer, r explain.Request, cluster *fleet.Cluster) erro
 			return
 		}
 		state, _ := registration.StateOf(cluster)
-		row("  is", strings.TrimSpace(state+" "+cluster.Status.Agent.Version))
+		row("  state", strings.TrimSpace(state+" "+cluster.Status.Agent.Version))
 		if pin, err := registration.PinOf(cluster.Annotations); err == nil && pin != nil {
-			row("  is bound to", "key "+pin.Fingerprint+" of cluster UID "+orDash(pin.ClusterUID))
+			row("  bound to", "key "+pin.Fingerprint+" of cluster UID "+orDash(pin.ClusterUID))
 		}
 	})
 }
@@ -54,7 +54,7 @@ func labelsText(labels map[string]string) string {
 
 func orNoKey(fingerprint string) string {
 	if fingerprint == "" {
-		return "none: the credential is not sealed, and the cluster is not bound to a key"
+		return "none: the credential is not encrypted, and the cluster is not bound to a key"
 	}
 	return fingerprint
 }
@@ -62,12 +62,12 @@ func orNoKey(fingerprint string) string {
 // decidedText says what a decision brings about; granted is what the request was before.
 func decidedText(a *fleet.RegistrationApproval, granted bool) string {
 	said := map[string]string{
-		explain.Approve: "Approved by %s. The hub grants the request, and its agent registers within seconds.",
+		explain.Approve: "Approved by %s. The agent should register within seconds.",
 		explain.Replace: "Approved with --replace by %s. The Cluster is bound to the key of this request; the old agent loses its access at the first heartbeat of the new one.",
-		explain.Deny:    "Denied by %s. The request gets nothing, and an agent that its Cluster has is not touched.",
+		explain.Deny:    "Denied by %s. No access is granted, and the Cluster's current agent is not affected.",
 	}[a.Decision]
 	if granted && a.Decision == explain.Deny {
-		said = "Denied by %s. The hub takes back what the request was granted; its agent loses its access."
+		said = "Denied by %s. The hub revokes the grant, and the agent loses its access."
 	}
 	return fmt.Sprintf(said, a.By)
 }

@@ -26,21 +26,23 @@ const (
 func deployCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "deploy",
-		Usage: "deploy what `fleet target` printed to the current cluster, as its agent would",
-		Description: "Takes one BundleDeployment with its Content, and installs or upgrades its Helm release. --dry-run prints the\n" +
-			"objects and asks no cluster; --diff tells what would be created, changed and removed there. Values of the\n" +
-			"cluster's own ConfigMaps and Secrets (valuesFrom) are in neither.\n\n" +
-			"   fleet deploy -i app.yaml --diff\n   fleet deploy -i app.yaml --dry-run --kube-version v1.34.0",
+		Usage: "Deploy the output of `fleet target` to the current cluster",
+		Description: "Reads one BundleDeployment with its Content and installs or upgrades its Helm release, as an agent would.\n" +
+			"--dry-run prints the objects without contacting a cluster. --diff shows what would be created, changed and removed.\n" +
+			"Neither includes values from the cluster's ConfigMaps and Secrets (valuesFrom).\n\n" +
+			"Examples:\n\n" +
+			"   fleet deploy -i app.yaml --diff\n" +
+			"   fleet deploy -i app.yaml --dry-run --kube-version v1.34.0",
 		Flags: append(debugFlags(),
-			&cli.StringFlag{Name: flagKubeconfig, Usage: "kubeconfig of the cluster; without it as kubectl finds it"},
-			&cli.StringFlag{Name: flagContext, Usage: "context of the kubeconfig; without it the current one"},
+			&cli.StringFlag{Name: flagKubeconfig, Usage: "kubeconfig of the cluster (default: the same as kubectl)"},
+			&cli.StringFlag{Name: flagContext, Usage: "kubeconfig context (default: the current context)"},
 			&cli.StringFlag{Name: flagInputFile, Aliases: []string{"i"}, Usage: "file with the BundleDeployment and its Content; - for standard input"},
-			&cli.StringFlag{Name: flagNamespace, Aliases: []string{"n"}, Usage: "namespace of the release, for a bundle that names none"},
+			&cli.StringFlag{Name: flagNamespace, Aliases: []string{"n"}, Usage: "release namespace, if the bundle specifies none"},
 			&cli.StringFlag{Name: flagAgentNamespace, Aliases: []string{"a"},
-				Usage: "namespace of an agent, which takes the release for its own and removes it if the hub has no such BundleDeployment"},
-			&cli.BoolFlag{Name: flagDryRun, Aliases: []string{"d"}, Usage: "print the objects, hooks included, and ask no cluster"},
-			&cli.StringFlag{Name: flagKubeVersion, Usage: "version of Kubernetes that --dry-run renders for; without it the newest known"},
-			&cli.BoolFlag{Name: flagDiff, Usage: "tell what would be created, changed and removed on the cluster, and change nothing"},
+				Usage: "namespace of the agent that will own the release; it uninstalls the release if the hub has no such BundleDeployment"},
+			&cli.BoolFlag{Name: flagDryRun, Aliases: []string{"d"}, Usage: "print the objects, including hooks, without contacting a cluster"},
+			&cli.StringFlag{Name: flagKubeVersion, Usage: "Kubernetes version for --dry-run (default: the latest known)"},
+			&cli.BoolFlag{Name: flagDiff, Usage: "preview what would be created, changed and removed on the cluster"},
 			outputFlag(),
 		),
 		Action: deploy,
@@ -56,10 +58,10 @@ func deploy(c *cli.Context) error {
 	case file == "":
 		return usagef("%s needs --%s FILE, or - for standard input", c.Command.HelpName, flagInputFile)
 	case c.Bool(flagDryRun) && c.Bool(flagDiff):
-		return usagef("--%s and --%s exclude each other", flagDryRun, flagDiff)
+		return usagef("--%s and --%s are mutually exclusive", flagDryRun, flagDiff)
 	}
 	if c.String(flagKubeVersion) != "" && !c.Bool(flagDryRun) {
-		note(c, "--%s is for --%s and changes nothing here: the cluster tells its own version.", flagKubeVersion, flagDryRun)
+		note(c, "--%s is ignored without --%s: the cluster's own version is used.", flagKubeVersion, flagDryRun)
 	}
 	setDebug(c)
 	job, err := readDeployFile(c, file)
@@ -68,7 +70,7 @@ func deploy(c *cli.Context) error {
 	}
 	job.Options.DefaultNamespace = cmp.Or(job.Options.DefaultNamespace, c.String(flagNamespace))
 	if account := job.Options.ServiceAccount; account != "" && c.String(flagAgentNamespace) == "" && !c.Bool(flagDryRun) {
-		return usagef("the bundle is deployed by service account %.64q of the agent's namespace: name that with --%s", account, flagAgentNamespace)
+		return usagef("the bundle is deployed as ServiceAccount %.64q in the agent's namespace: specify that namespace with --%s", account, flagAgentNamespace)
 	}
 	if c.Bool(flagDryRun) {
 		return renderOnly(c, job)
@@ -113,7 +115,7 @@ func warningPrinter(c *cli.Context) func(string) {
 // noteLeftOut says what is not in a rendering without the cluster's own values.
 func noteLeftOut(c *cli.Context, job helmdeployer.Job) {
 	if job.Options.Helm != nil && len(job.Options.Helm.ValuesFrom) > 0 {
-		note(c, "Values of the cluster's ConfigMaps and Secrets (helm.valuesFrom) are not in this.")
+		note(c, "Values from the cluster's ConfigMaps and Secrets (helm.valuesFrom) are not included.")
 	}
 	noteCopies(c, job)
 }
@@ -122,7 +124,7 @@ func noteLeftOut(c *cli.Context, job helmdeployer.Job) {
 func noteCopies(c *cli.Context, job helmdeployer.Job) {
 	if n := len(job.Options.DownstreamResources); n > 0 {
 		first := job.Options.DownstreamResources[0]
-		note(c, "The Secrets and ConfigMaps of downstreamResources (%d, the first is %s %s) lie on the hub, and only an agent copies them to its cluster: they are not in this.",
+		note(c, "The Secrets and ConfigMaps of downstreamResources (%d, the first is %s %s) are not included: only an agent copies them from the hub.",
 			n, first.Kind, first.Name)
 	}
 }

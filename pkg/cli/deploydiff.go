@@ -78,7 +78,7 @@ func diffRelease(c *cli.Context, cfg *rest.Config, job helmdeployer.Job) error {
 		note(c, "There is no release %s in namespace %s yet.", helmdeployer.ReleaseName(job.Name, job.Options), helmdeployer.Namespace(job.Options))
 	}
 	if len(after) == 0 && len(before) > 0 {
-		note(c, "The bundle renders to nothing: a deployment of it is refused, and nothing is removed.")
+		note(c, "The bundle renders no objects: the deployment would be refused, and nothing removed.")
 	}
 	changes, err := forEyes(delivery.ReleaseChanges(before, after, r.exists))
 	if err != nil {
@@ -94,11 +94,11 @@ func diffRelease(c *cli.Context, cfg *rest.Config, job helmdeployer.Job) error {
 func (r *releaseReader) served() (versions []string, version string, err error) {
 	info, err := r.cluster.Discovery().ServerVersion()
 	if err != nil {
-		return nil, "", fmt.Errorf("asking the cluster for its version: %w", err)
+		return nil, "", fmt.Errorf("getting the cluster's version: %w", err)
 	}
 	_, lists, err := r.cluster.Discovery().ServerGroupsAndResources()
 	if err != nil && !discovery.IsGroupDiscoveryFailedError(err) {
-		return nil, "", fmt.Errorf("asking the cluster what it serves: %w", err)
+		return nil, "", fmt.Errorf("discovering the cluster's APIs: %w", err)
 	}
 	for _, list := range lists {
 		versions = append(versions, list.GroupVersion)
@@ -140,7 +140,7 @@ func checkOwner(ctx context.Context, cfg *rest.Config, job helmdeployer.Job, own
 			return err
 		}
 		if has := marks[agentMark]; has != "" && has != owner && has != nobodysNamespace {
-			return fmt.Errorf("release %s/%s belongs to the agent in namespace %.64q: add -a with that namespace to deploy it as that agent, which goes on with what the hub says at the next change",
+			return fmt.Errorf("release %s/%s belongs to the agent in namespace %.64q: add -a with that namespace to deploy it as that agent, which reapplies the hub's version at the next change",
 				entry.Namespace, entry.Name, has)
 		}
 	}
@@ -183,7 +183,7 @@ func (r *releaseReader) exists(obj *unstructured.Unstructured) bool {
 	kind := obj.GroupVersionKind()
 	groups, err := restmapper.GetAPIGroupResources(r.cluster.Discovery())
 	if err != nil {
-		r.failed = append(r.failed, fmt.Errorf("asking the cluster what it serves: %w", err))
+		r.failed = append(r.failed, fmt.Errorf("discovering the cluster's APIs: %w", err))
 		return false
 	}
 	mapping, err := restmapper.NewDiscoveryRESTMapper(groups).RESTMapping(kind.GroupKind(), kind.Version)
@@ -194,7 +194,7 @@ func (r *releaseReader) exists(obj *unstructured.Unstructured) bool {
 		_, err = r.metadata.Resource(mapping.Resource).Namespace(obj.GetNamespace()).Get(r.ctx, obj.GetName(), metav1.GetOptions{})
 	}
 	if err != nil && !apierrors.IsNotFound(err) {
-		r.failed = append(r.failed, fmt.Errorf("looking for %s: %w", objectText(obj), err))
+		r.failed = append(r.failed, fmt.Errorf("getting %s: %w", objectText(obj), err))
 	}
 	return err == nil
 }

@@ -73,7 +73,7 @@ func (in *deployInput) add(document userfile.Document) error {
 		}
 		in.values = append(in.values, secret)
 	default:
-		return fmt.Errorf("kind %.64q has no business here: it must have one BundleDeployment, its Content and, where it names values, their Secret", meta.Kind)
+		return fmt.Errorf("unexpected kind %.64q: the input must contain one BundleDeployment, its Content and, if it has one, its values Secret", meta.Kind)
 	}
 	return nil
 }
@@ -88,18 +88,18 @@ func (in *deployInput) job() (job helmdeployer.Job, err error) {
 		return job, err
 	}
 	if deployment.IsAgent(bd, bd.Labels[names.ClusterNamespaceLabel], bd.Labels[names.ClusterLabel]) {
-		return job, fmt.Errorf("BundleDeployment %s is an agent's own, which only that agent deploys", bd.Name)
+		return job, fmt.Errorf("BundleDeployment %s is an agent bundle, which only the agent can deploy", bd.Name)
 	}
 	job = helmdeployer.Job{Name: bd.Name, Commit: bd.Labels[fleet.CommitLabel], Options: bd.Spec.Options}
 	job.ManifestID, _, _ = strings.Cut(bd.Spec.DeploymentID, ":")
 	switch {
 	case bd.Spec.DeploymentID == "":
-		return job, fmt.Errorf("BundleDeployment %s: spec.deploymentID is empty: nothing is released to it", bd.Name)
+		return job, fmt.Errorf("BundleDeployment %s: spec.deploymentID is empty: no version has been rolled out to it", bd.Name)
 	case bd.Spec.OCIContents:
 		return job, fmt.Errorf("BundleDeployment %s: spec.ociContents: its content is in a registry, and only an agent fetches it from there", bd.Name)
 	case bd.Spec.HelmChartOptions != nil:
 	case in.contents[job.ManifestID] == nil:
-		return job, fmt.Errorf("BundleDeployment %s: there is no Content %.64s with it, which spec.deploymentID names", bd.Name, job.ManifestID)
+		return job, fmt.Errorf("BundleDeployment %s: Content %.64s, referenced by spec.deploymentID, is missing from the input", bd.Name, job.ManifestID)
 	default:
 		manifest, err := content.Decode(in.contents[job.ManifestID])
 		if err != nil {
@@ -123,7 +123,7 @@ func (in *deployInput) addValues(bd *fleet.BundleDeployment, job *helmdeployer.J
 		}
 		values := deployment.ValuesIn(secret)
 		if values.Hash() != bd.Spec.ValuesHash {
-			return fmt.Errorf("Secret %s/%s has other values than spec.valuesHash of the BundleDeployment names", secret.Namespace, secret.Name)
+			return fmt.Errorf("Secret %s/%s does not match spec.valuesHash of the BundleDeployment", secret.Namespace, secret.Name)
 		}
 		if len(values.Current) == 0 {
 			return nil
@@ -134,11 +134,11 @@ func (in *deployInput) addValues(bd *fleet.BundleDeployment, job *helmdeployer.J
 		}
 		helm.Values = &fleet.GenericMap{}
 		if json.Unmarshal(values.Current, &helm.Values.Data) != nil {
-			return fmt.Errorf("Secret %s/%s: key %s is no JSON object", secret.Namespace, secret.Name, deployment.ValuesKey)
+			return fmt.Errorf("Secret %s/%s: key %s is not a JSON object", secret.Namespace, secret.Name, deployment.ValuesKey)
 		}
 		job.Options.Helm = &helm
 		return nil
 	}
-	return fmt.Errorf("BundleDeployment %s/%s: its values are in the Secret of that name, as spec.valuesHash says: add it to the file, or take what `fleet target` prints",
+	return fmt.Errorf("BundleDeployment %s/%s: spec.valuesHash requires the values Secret of the same name: add it to the file, or use the output of `fleet target`",
 		bd.Namespace, bd.Name)
 }

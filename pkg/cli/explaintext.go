@@ -19,9 +19,9 @@ const shownRequests = 5
 
 // joinedBy are the ways of joining in words.
 var joinedBy = map[string]string{
-	registration.JoinedByManager: "joins by the hub's import",
-	registration.JoinedByAgent:   "joins by its agent",
-	registration.JoinedLocally:   "is the hub itself",
+	registration.JoinedByManager: "manager-initiated registration",
+	registration.JoinedByAgent:   "agent-initiated registration",
+	registration.JoinedLocally:   "local cluster",
 }
 
 // printExplanation tells for people. All texts of others come in a form that may be shown.
@@ -104,7 +104,7 @@ func (t *explainText) identity(id *explain.Identity) {
 			fmt.Fprintf(table, "  bound to\tno key\n")
 		}
 		if id.Instance != "" {
-			fmt.Fprintf(table, "  heartbeats\tof pod %s\n  \tkey %s, token %s\n", id.Instance, orDash(id.Key), id.Token)
+			fmt.Fprintf(table, "  heartbeats\tfrom pod %s\n  \tkey %s, token %s\n", id.Instance, orDash(id.Key), id.Token)
 		}
 		if id.Note != "" {
 			for i, line := range wrap(id.Note, widthLine) {
@@ -118,7 +118,7 @@ func (t *explainText) expiries(list []explain.Expiry) {
 	if len(list) == 0 {
 		return
 	}
-	t.line("\nWhat ends some day")
+	t.line("\nExpiry dates")
 	t.table(func(table io.Writer) {
 		for _, x := range list {
 			fmt.Fprintf(table, "  %s\t%s\n", x.What, t.end(x))
@@ -134,15 +134,15 @@ func (t *explainText) expiries(list []explain.Expiry) {
 func (t *explainText) end(x explain.Expiry) string {
 	switch {
 	case x.Endless:
-		return "has no end"
+		return "never expires"
 	case x.Expires == nil:
-		return "no end is known"
+		return "expiry unknown"
 	case !x.Expires.After(t.now):
-		return fmt.Sprintf("ended %s, %s ago", clock(x.Expires), duration.HumanDuration(t.now.Sub(x.Expires.Time)))
+		return fmt.Sprintf("expired %s, %s ago", clock(x.Expires), duration.HumanDuration(t.now.Sub(x.Expires.Time)))
 	}
-	text := fmt.Sprintf("ends %s, in %s", clock(x.Expires), ahead(x.Expires.Sub(t.now)))
+	text := fmt.Sprintf("expires %s, in %s", clock(x.Expires), ahead(x.Expires.Sub(t.now)))
 	if x.Renewal != nil {
-		text += ", renewed from " + clock(x.Renewal) + " on"
+		text += ", renewal from " + clock(x.Renewal)
 	}
 	return text
 }
@@ -151,7 +151,7 @@ func (t *explainText) requests(list []explain.Request) {
 	if len(list) == 0 {
 		return
 	}
-	t.line("\nRequests that are not granted")
+	t.line("\nClusterRegistrations not granted")
 	for i, r := range list {
 		if i == shownRequests {
 			t.line("  and %d more", len(list)-i)
@@ -160,7 +160,7 @@ func (t *explainText) requests(list []explain.Request) {
 		t.line("  %s, %s old", r.Name, ago(r.Created, t.now))
 		t.wrapped("    ", "    ", brief(reasoned(r.Reason, r.Message)))
 		t.wrapped("    ", "    ", claims(r))
-		t.wrapped("    ended by: ", "    ", r.EndedBy)
+		t.wrapped("    resolution: ", "    ", r.EndedBy)
 		for _, command := range r.Commands {
 			t.line("    $ %s", command)
 		}
@@ -183,7 +183,7 @@ func claims(r explain.Request) string {
 func (t *explainText) troubles(e explain.Explanation) {
 	tell := func(who string, trouble *explain.Trouble) {
 		if trouble != nil && !told(e, trouble.Message) {
-			t.line("\nLast error of the %s, %s ago, from %s:", who, ago(trouble.Time, t.now), trouble.From)
+			t.line("\nLast %s error, %s ago, from %s:", who, ago(trouble.Time, t.now), trouble.From)
 			t.wrapped("  ", "  ", brief(reasoned(trouble.Reason, trouble.Message)))
 		}
 	}
@@ -193,11 +193,11 @@ func (t *explainText) troubles(e explain.Explanation) {
 	if len(warnings) == 0 {
 		return
 	}
-	t.line("\nWarnings of the hub")
+	t.line("\nWarning events")
 	for _, w := range warnings {
 		over := ""
 		if w.Over {
-			over = " (over)"
+			over = " (resolved)"
 		}
 		t.line("  %s   %s%s", clock(&w.Time), w.About, over)
 		t.wrapped("    ", "    ", brief(reasoned(w.Reason, w.Message)))

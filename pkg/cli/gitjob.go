@@ -20,16 +20,17 @@ import (
 
 func gitJobCommand() *cli.Command {
 	bind := func(name, env, value, usage string) cli.Flag {
-		return &cli.StringFlag{Name: name, EnvVars: []string{env}, Value: value, DefaultText: offOutside(value), Usage: usage + "; 0 turns it off"}
+		return &cli.StringFlag{Name: name, EnvVars: []string{env}, Value: value, DefaultText: offOutside(value), Usage: usage + "; 0 disables it"}
 	}
 	return &cli.Command{
-		Name:  "gitjob",
-		Usage: "run the GitRepo and HelmOp controllers and the webhook receiver",
+		Name:        "gitjob",
+		Usage:       "Run the GitRepo and HelmOp controllers and the webhook receiver",
+		Description: "Examples:\n\n   fleet gitjob --namespace cattle-fleet-system",
 		Flags: slices.Concat(connectionFlags("namespace of the hub's controller"), []cli.Flag{
-			bind("listen", "GITOPS_WEBHOOK_BIND_ADDRESS", ":8080", "where to receive webhooks"),
-			bind(flagMetricsBindAddress, "GITOPS_METRICS_BIND_ADDRESS", ":8081", "where to serve /metrics"),
-			bind(flagHealthBindAddress, "GITOPS_HEALTH_BIND_ADDRESS", ":8081", "where to serve /healthz and /readyz"),
-			&cli.BoolFlag{Name: "disable-metrics", Usage: "serve no metrics"},
+			bind("listen", "GITOPS_WEBHOOK_BIND_ADDRESS", ":8080", "listen address for webhooks"),
+			bind(flagMetricsBindAddress, "GITOPS_METRICS_BIND_ADDRESS", ":8081", "listen address for /metrics"),
+			bind(flagHealthBindAddress, "GITOPS_HEALTH_BIND_ADDRESS", ":8081", "listen address for /healthz and /readyz"),
+			&cli.BoolFlag{Name: "disable-metrics", Usage: "disable the metrics endpoint"},
 			&cli.BoolFlag{Name: "disable-gitops", Usage: "do not reconcile GitRepos or receive webhooks"},
 			&cli.BoolFlag{Name: "disable-helmops", Usage: "do not reconcile HelmOps"},
 			&cli.BoolFlag{Name: "oci-storage", EnvVars: []string{"OCI_STORAGE"}, Value: true, Usage: "store bundles in an OCI registry where a Secret configures one"},

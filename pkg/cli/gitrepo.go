@@ -21,14 +21,16 @@ var kindGitRepo = kind{"GitRepo", fleet.GitRepoResourceName, "gitrepo"}
 
 func gitRepoCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "gitrepo",
-		Usage: "List GitRepos and explain their status",
+		Name:        "gitrepo",
+		Usage:       "List GitRepos and explain their status",
+		Description: "Examples:\n\n   fleet gitrepo list\n   fleet gitrepo explain apps",
 		Subcommands: []*cli.Command{
 			{
-				Name:   "list",
-				Usage:  "List GitRepos with their state and commit",
-				Flags:  append(listFlags(), outputFlag()),
-				Action: listGitRepos,
+				Name:        "list",
+				Usage:       "List GitRepos with their state and commit",
+				Description: "Examples:\n\n   fleet gitrepo list -n fleet-default",
+				Flags:       append(listFlags(), outputFlag()),
+				Action:      listGitRepos,
 			},
 			{
 				Name:        "explain",

@@ -33,7 +33,7 @@ func readHub(ctx context.Context, h *hub, namespace string) (hubState, error) {
 	}
 	requests, err := readAll[fleet.ClusterRegistration](ctx, h, kindRequest, namespace)
 	if err != nil && !apierrors.IsForbidden(err) {
-		return known, fmt.Errorf("listing registration requests: %w", err)
+		return known, fmt.Errorf("listing ClusterRegistrations: %w", err)
 	}
 	known.requests = requestsOf(known.clusters, requests)
 	known.beats, err = readBeats(ctx, h)

@@ -36,7 +36,7 @@ func checkArguments(c *cli.Context, least, most int, what string) error {
 	case n < least:
 		return usagef("%s needs %s; see %s --help", c.Command.HelpName, what, c.Command.HelpName)
 	case n > most:
-		return usagef("%s takes %s, and %.64q is one too many", c.Command.HelpName, what, c.Args().Get(most))
+		return usagef("%s takes %s; unexpected argument %.64q", c.Command.HelpName, what, c.Args().Get(most))
 	}
 	return checkFlags(c)
 }
@@ -47,7 +47,7 @@ func checkFlags(c *cli.Context) error {
 		return err
 	}
 	if ns := c.String(flagNamespace); ns != "" && len(validation.IsDNS1123Label(ns)) > 0 {
-		return usagef("-n %.64q is no name of a workspace", ns)
+		return usagef("-n %.64q is not a valid workspace name", ns)
 	}
 	return nil
 }
@@ -62,9 +62,9 @@ func parseObject(word, typed string) (object, error) {
 	}
 	switch {
 	case both && len(validation.IsDNS1123Label(workspace)) > 0:
-		return object{}, usagef("%.64q is no name of a workspace", workspace)
+		return object{}, usagef("%.64q is not a valid workspace name", workspace)
 	case typed != "" && typed != workspace:
-		return object{}, usagef("%.128q is in another workspace than -n %.64s", word, typed)
+		return object{}, usagef("the workspace of %.128q does not match -n %.64s", word, typed)
 	}
 	return object{workspace, name}, nil
 }
@@ -79,7 +79,7 @@ func (h *hub) in(c *cli.Context, o object) object {
 
 func validName(what, name string) error {
 	if problems := validation.IsDNS1123Subdomain(name); len(problems) > 0 {
-		return usagef("%s %.64q cannot be: use lower-case letters, digits, dashes and dots, at most %d of them", what, name, validation.DNS1123SubdomainMaxLength)
+		return usagef("%s %.64q is invalid: use at most %d lower-case letters, digits, dashes and dots", what, name, validation.DNS1123SubdomainMaxLength)
 	}
 	return nil
 }

@@ -25,7 +25,7 @@ const (
 var forms = []string{formTable, formJSON, formYAML}
 
 func outputFlag() cli.Flag {
-	return &cli.StringFlag{Name: flagOutput, Aliases: []string{"o"}, Value: formTable, Usage: "table, json or yaml"}
+	return &cli.StringFlag{Name: flagOutput, Aliases: []string{"o"}, Value: formTable, Usage: "output format: table, json or yaml"}
 }
 
 // items is a list in JSON and YAML, for programs: the key items as in lists of Kubernetes, and in it what docs/cli.md says.
@@ -113,7 +113,7 @@ func until(at *metav1.Time, now time.Time) string {
 	case at.IsZero():
 		return "never"
 	case !at.After(now):
-		return "ended " + duration.HumanDuration(now.Sub(at.Time)) + " ago"
+		return "expired " + duration.HumanDuration(now.Sub(at.Time)) + " ago"
 	}
 	return "in " + ahead(at.Sub(now))
 }

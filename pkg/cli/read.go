@@ -79,7 +79,7 @@ func readOne[T any](ctx context.Context, h *hub, what kind, o object) (*T, error
 }
 
 // errNoHub is said of a cluster that does not serve the group.
-var errNoHub = errors.New("this cluster is no hub: the kinds of fleet.cattle.io are not served; install the charts fleet-crd and fleet, or choose another --context")
+var errNoHub = errors.New("this cluster is not a hub: the fleet.cattle.io CRDs are missing; install the charts fleet-crd and fleet, or choose another --context")
 
 // notServed tells a kind that is not served from an object that does not exist: of the first the API server knows not even
 // the path.
@@ -129,7 +129,7 @@ func (h *hub) missing(ctx context.Context, what kind, o object) error {
 	text := fmt.Sprintf("there is no %s %s in workspace %s", what.name, o.name, o.workspace)
 	hint := ""
 	if what == kindToken {
-		hint = "; a token whose TTL is over is deleted: make a new one with `fleet token create`"
+		hint = "; expired tokens are deleted: create a new one with `fleet token create`"
 	}
 	var found []string
 	options := metav1.ListOptions{FieldSelector: "metadata.name=" + o.name}
@@ -140,11 +140,11 @@ func (h *hub) missing(ctx context.Context, what kind, o object) error {
 	switch {
 	case err == nil && len(found) > 0:
 		slices.Sort(found)
-		return fmt.Errorf("%s, but with %s", text, strings.Join(found[:min(len(found), 8)], ", "))
+		return fmt.Errorf("%s; try %s", text, strings.Join(found[:min(len(found), 8)], ", "))
 	case err == nil:
-		return fmt.Errorf("%s, nor in any other; `fleet %s list` shows what there is%s", text, what.verb, hint)
+		return fmt.Errorf("%s or any other; see `fleet %s list`%s", text, what.verb, hint)
 	}
-	return fmt.Errorf("%s; -n names another%s", text, hint)
+	return fmt.Errorf("%s; select another with -n%s", text, hint)
 }
 
 // kind is a kind of the group that people name.

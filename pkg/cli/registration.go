@@ -27,14 +27,16 @@ const (
 
 func registrationCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "registration",
-		Usage: "see the requests of agents, and decide about those that wait for it",
+		Name:        "registration",
+		Usage:       "List, approve and deny ClusterRegistrations",
+		Description: "Examples:\n\n   fleet registration list --pending",
 		Subcommands: []*cli.Command{
 			{
-				Name:  "list",
-				Usage: "list registration requests: who asks, and what the hub says",
+				Name:        "list",
+				Usage:       "List ClusterRegistrations with their status",
+				Description: "Examples:\n\n   fleet registration list --pending -n fleet-default",
 				Flags: append(listFlags(), outputFlag(),
-					&cli.BoolFlag{Name: flagPending, Usage: "only those that are not granted and still may be"}),
+					&cli.BoolFlag{Name: flagPending, Usage: "show only pending ClusterRegistrations"}),
 				Action: listRequests,
 			},
 			approveCommand(),
@@ -63,10 +65,10 @@ func listRequests(c *cli.Context) error {
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("listing registration requests: %w", err)
+		return fmt.Errorf("listing ClusterRegistrations: %w", err)
 	}
 	for _, missing := range known.missing {
-		note(c, "What is said of the requests is not complete: %v", missing)
+		note(c, "The output is incomplete: %v", missing)
 	}
 	if len(rows) == 0 {
 		h.noteMissing(c, namespace)
@@ -163,7 +165,7 @@ func hintOf(rows []explain.Request) string {
 	case waiting == 0 && refused == 0:
 		return ""
 	case waiting == 0:
-		return "Why the hub refuses a request, and what ends that, is in `-o yaml`."
+		return "Use `-o yaml` to see why a request is refused and how to resolve it."
 	}
-	return fmt.Sprintf("Waiting for a person's decision: %d. See `fleet cluster explain CLUSTER`; then `fleet registration approve [--replace] NAME -n WORKSPACE`, or deny.", waiting)
+	return fmt.Sprintf("Waiting for approval: %d. See `fleet cluster explain CLUSTER`; then `fleet registration approve [--replace] NAME -n WORKSPACE`, or deny.", waiting)
 }

@@ -32,23 +32,24 @@ const (
 
 func decisionFlags() []cli.Flag {
 	return append(workspaceFlags(), outputFlag(),
-		&cli.StringFlag{Name: flagReason, Usage: "why, in your words; it is kept with the request"},
-		&cli.BoolFlag{Name: flagDryRun, Usage: "show what would be decided, and decide nothing"})
+		&cli.StringFlag{Name: flagReason, Usage: "reason to record on the ClusterRegistration"},
+		&cli.BoolFlag{Name: flagDryRun, Usage: "preview the decision without recording it"})
 }
 
 func approveCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "approve",
-		Usage:     "grant a request that waits for a person",
+		Usage:     "Approve a pending ClusterRegistration",
 		ArgsUsage: "NAME",
-		Description: "Shows what the request says of itself, and approves it. Where its Cluster is bound to another identity, --replace\n" +
-			"is needed: the Cluster is then bound to the identity of the request, and the agent that had it loses its access.\n" +
-			"Compare the key first: --dry-run shows it, and the agent writes the fingerprint of its own into its log. With --key\n" +
-			"a request that came with another one is not approved.\n\n" +
+		Description: "Shows the ClusterRegistration and approves it. If its Cluster is bound to another identity, --replace is required:\n" +
+			"it binds the Cluster to the new identity, and the previous agent loses access.\n\n" +
+			"Verify the key first: --dry-run shows its fingerprint, and the agent logs its own. Pass that fingerprint as --key\n" +
+			"to approve only a matching request.\n\n" +
+			"Examples:\n\n" +
 			"   fleet registration approve --replace request-… --key 1f2e… -n fleet-default --reason 'node rebuilt'",
 		Flags: append(decisionFlags(),
-			&cli.StringFlag{Name: flagKey, Usage: "approve only if this is the fingerprint of the request's key"},
-			&cli.BoolFlag{Name: flagReplace, Usage: "bind the Cluster to the identity of this request, in place of the one that it has"}),
+			&cli.StringFlag{Name: flagKey, Usage: "approve only if the request's key has this fingerprint"},
+			&cli.BoolFlag{Name: flagReplace, Usage: "replace the Cluster's identity with that of this request"}),
 		Action: func(c *cli.Context) error {
 			if c.Bool(flagReplace) {
 				return decide(c, explain.Replace)
@@ -61,12 +62,13 @@ func approveCommand() *cli.Command {
 func denyCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "deny",
-		Usage:     "refuse a request",
+		Usage:     "Deny a ClusterRegistration",
 		ArgsUsage: "NAME",
-		Description: "Shows what the request says of itself, and denies it. The agent that its Cluster has is not touched.\n\n" +
-			"   fleet registration deny request-… -n fleet-default --reason 'nobody knows this machine'",
+		Description: "Shows the ClusterRegistration and denies it. The Cluster's current agent is not affected.\n\n" +
+			"Examples:\n\n" +
+			"   fleet registration deny request-… -n fleet-default --reason 'unknown machine'",
 		Flags: append(decisionFlags(),
-			&cli.BoolFlag{Name: flagTakeBack, Usage: "deny also a request that is granted, which takes away what its agent works with"}),
+			&cli.BoolFlag{Name: flagTakeBack, Usage: "deny a request that is already granted, revoking its agent's access"}),
 		Action: func(c *cli.Context) error { return decide(c, explain.Deny) },
 	}
 }
@@ -108,7 +110,7 @@ func (d *decider) run(o object) error {
 	token := d.tokenOf(r)
 	before := explain.NewRequest(r, cluster, token)
 	if key := d.cli.String(flagKey); key != "" && key != before.KeyFingerprint {
-		return fmt.Errorf("%s %s came with the key %s and not with the one of --%s; nothing was decided: deny it if nobody knows that key",
+		return fmt.Errorf("%s %s has key %s, which does not match --%s; nothing was changed: deny it if you do not recognize that key",
 			kindRequest, o, orNoKey(before.KeyFingerprint), flagKey)
 	}
 	if f, _ := form(d.cli); f == formTable {
@@ -165,7 +167,7 @@ func (d *decider) write(r *fleet.ClusterRegistration, approval *fleet.Registrati
 		}
 		r = now
 	}
-	return nil, fmt.Errorf("%s %s has changed since it was shown: look at it again and repeat the decision", kindRequest, name)
+	return nil, fmt.Errorf("%s %s has changed since it was shown: review it and run the command again", kindRequest, name)
 }
 
 // whole is a decision with all its fields, null where there is none: a field that a merge patch leaves out keeps what an

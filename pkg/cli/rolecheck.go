@@ -28,7 +28,7 @@ const (
 )
 
 func checkFlag(what string) cli.Flag {
-	return &cli.BoolFlag{Name: flagCheck, Usage: "only say whether " + what + ", within a minute, as helm test does"}
+	return &cli.BoolFlag{Name: flagCheck, Usage: "wait up to a minute until " + what + ", then exit (used by helm test)"}
 }
 
 // role is an installed hub or agent, seen with its own account.
@@ -66,7 +66,7 @@ func awaitRole(ctx context.Context, r role, limit time.Duration, look func(conte
 		return true, nil
 	})
 	if err != nil {
-		return fmt.Errorf("not working after %s: %w", limit, errors.Join(last, ctx.Err()))
+		return fmt.Errorf("not healthy after %s: %w", limit, errors.Join(last, ctx.Err()))
 	}
 	return nil
 }
@@ -91,8 +91,7 @@ func hubWorks(ctx context.Context, r role) error {
 func agentWorks(ctx context.Context, r role) error {
 	_, err := r.clients.CoreV1().Secrets(r.namespace).Get(ctx, names.AgentCredentialStore, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
-		return fmt.Errorf("the agent has no credential yet (Secret %s/%s): the hub has not granted its request; "+
-			"its log and, on the hub, `fleet registration list` say why", r.namespace, names.AgentCredentialStore)
+		return fmt.Errorf("the agent has no credential yet (Secret %s/%s): the hub has not granted its request; check the agent's log, and `fleet registration list` on the hub", r.namespace, names.AgentCredentialStore)
 	}
 	if err != nil {
 		return fmt.Errorf("credential: %w", err)
@@ -113,11 +112,11 @@ func led(lease *coordinationv1.Lease, now time.Time) error {
 	id := "Lease " + lease.Namespace + "/" + lease.Name
 	spec := lease.Spec
 	if spec.HolderIdentity == nil || *spec.HolderIdentity == "" || spec.RenewTime == nil || spec.LeaseDurationSeconds == nil {
-		return fmt.Errorf("%s has no holder: no pod leads", id)
+		return fmt.Errorf("%s has no holder: no leader is elected", id)
 	}
 	life := time.Duration(*spec.LeaseDurationSeconds) * time.Second
 	if silent := now.Sub(spec.RenewTime.Time); silent > life {
-		return fmt.Errorf("%s was renewed last %s ago by %.64q: it does not lead any more, and nobody else does", id, silent.Round(time.Second), *spec.HolderIdentity)
+		return fmt.Errorf("%s was last renewed %s ago by %.64q: it has expired, and there is no new leader", id, silent.Round(time.Second), *spec.HolderIdentity)
 	}
 	return nil
 }

@@ -24,9 +24,9 @@ func readSources(ctx context.Context, h *hub, facts *delivery.Facts) error {
 		case apierrors.IsNotFound(err):
 			facts.Sources[c] = nil
 		case apierrors.IsForbidden(err):
-			facts.Unknown = append(facts.Unknown, fmt.Sprintf("you may not get %s %s/%s: whether its copies on clusters change", c.Kind, facts.Bundle.Namespace, c.Name))
+			facts.Unknown = append(facts.Unknown, fmt.Sprintf("no permission to get %s %s/%s: whether its copies on clusters change", c.Kind, facts.Bundle.Namespace, c.Name))
 		default:
-			return fmt.Errorf("reading %s %s/%s, which downstreamResources names: %w", c.Kind, facts.Bundle.Namespace, c.Name, err)
+			return fmt.Errorf("reading %s %s/%s, listed in downstreamResources: %w", c.Kind, facts.Bundle.Namespace, c.Name, err)
 		}
 	}
 	return nil

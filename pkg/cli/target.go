@@ -24,18 +24,19 @@ const (
 func targetCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "target",
-		Usage: "tell what a bundle in a file would come to on the hub's clusters; nothing is written",
-		Description: "Prints the Content of the bundle and the BundleDeployment of each cluster that it targets, complete with\n" +
-			"Helm values, as the hub would make them: `fleet deploy` takes one of them. With --explain it tells of every\n" +
-			"cluster why it gets the bundle or not, with --diff what storing the bundle would create, change and remove.\n" +
-			"Those two tell no values.\n\n" +
-			"   fleet target -b bundle.yaml --diff\n   fleet target -b bundle.yaml --cluster edge-1 | fleet deploy -i - --dry-run",
+		Usage: "Preview which clusters a bundle targets",
+		Description: "Prints the Content and the BundleDeployments that the hub would create, including Helm values, as input for\n" +
+			"`fleet deploy`. --explain shows why each cluster is or is not targeted. --diff shows what applying the Bundle would\n" +
+			"create, change and remove. Neither of those prints values. Nothing is modified.\n\n" +
+			"Examples:\n\n" +
+			"   fleet target -b bundle.yaml --diff\n" +
+			"   fleet target -b bundle.yaml --cluster edge-1 | fleet deploy -i - --dry-run",
 		Flags: append(append(workspaceFlags(), debugFlags()...), outputFlag(),
 			&cli.StringFlag{Name: flagBundleFile, Aliases: []string{"b"}, Usage: "file with one or more Bundles; - for standard input"},
-			&cli.BoolFlag{Name: flagDumpInput, Aliases: []string{"l"}, Usage: "print what targeting rests on instead: clusters, groups, mappings, without values"},
+			&cli.BoolFlag{Name: flagDumpInput, Aliases: []string{"l"}, Usage: "print the targeting inputs instead: clusters, groups and mappings, without values"},
 			&cli.StringFlag{Name: flagCluster, Usage: "only this cluster, NAME or WORKSPACE/NAME"},
-			&cli.BoolFlag{Name: flagExplain, Usage: "tell of every cluster why it gets the bundle, or why not"},
-			&cli.BoolFlag{Name: flagDiff, Usage: "tell what would be created, changed and removed on the hub, and why"},
+			&cli.BoolFlag{Name: flagExplain, Usage: "show why each cluster is or is not targeted"},
+			&cli.BoolFlag{Name: flagDiff, Usage: "show what would be created, changed and removed on the hub, and why"},
 		),
 		Action: targetBundle,
 	}
@@ -113,7 +114,7 @@ func previewBundle(c *cli.Context, h *hub, bundle *fleet.Bundle) (bundlePreview,
 		}
 	}
 	for _, unknown := range facts.Unknown {
-		note(c, "What is told is not complete: %s", unknown)
+		note(c, "The output is incomplete: %s", unknown)
 	}
 	return bundlePreview{facts: facts, look: delivery.At(facts)}, nil
 }
@@ -125,7 +126,7 @@ func checkTarget(c *cli.Context) (only object, err error) {
 	}
 	modes := slices.DeleteFunc([]string{flagDumpInput, flagExplain, flagDiff}, func(name string) bool { return !c.Bool(name) })
 	if len(modes) > 1 {
-		return only, usagef("--%s and --%s exclude each other", modes[0], modes[1])
+		return only, usagef("--%s and --%s are mutually exclusive", modes[0], modes[1])
 	}
 	if c.String(flagBundleFile) == "" {
 		return only, usagef("%s needs --%s FILE, or - for standard input", c.Command.HelpName, flagBundleFile)
@@ -157,16 +158,16 @@ func printDeployments(c *cli.Context, previews []bundlePreview, only object) err
 			objects = append(objects, bd)
 		}
 		for _, err := range missing {
-			note(c, "%sNot made: %v", p.prefix(" "), err)
+			note(c, "%sSkipped: %v", p.prefix(" "), err)
 		}
 		if failed += len(missing); len(made)+len(missing) == 0 {
-			note(c, "%sThe bundle targets no cluster; --%s tells why.", p.prefix(" "), flagExplain)
+			note(c, "%sThe bundle targets no cluster; --%s shows why.", p.prefix(" "), flagExplain)
 		}
 	}
 	if err := printObjects(c, objects); err != nil || failed == 0 {
 		return err
 	}
-	return fmt.Errorf("clusters that cannot be served: %d", failed)
+	return fmt.Errorf("clusters that cannot receive the bundle: %d", failed)
 }
 
 // printObjects writes objects for programs: documents of YAML, or a list in JSON.
@@ -228,7 +229,7 @@ func explainTargets(c *cli.Context, previews []bundlePreview, only object) error
 		}
 	}
 	if only.name != "" && len(rows) == 0 {
-		return fmt.Errorf("there is no cluster %s among those that the bundle may choose", c.String(flagCluster))
+		return fmt.Errorf("there is no cluster %s among those that the bundle can target", c.String(flagCluster))
 	}
 	return present(c, newItems(rows), func(out io.Writer) error {
 		_, err := tables.WriteTo(out)

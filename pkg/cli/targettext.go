@@ -14,7 +14,7 @@ const shownFiles = 8
 
 func printChoices(out io.Writer, choices []delivery.Choice) error {
 	if len(choices) == 0 {
-		_, err := fmt.Fprintln(out, "There is no cluster that the bundle may choose.")
+		_, err := fmt.Fprintln(out, "There is no cluster that the bundle can target.")
 		return err
 	}
 	text := &explainText{out: out}
@@ -27,14 +27,14 @@ func printChoices(out io.Writer, choices []delivery.Choice) error {
 		case c.Targeted && c.Refusal == nil && c.DeploymentID != "":
 			verdict = "yes"
 		case c.Targeted:
-			verdict = "stays as it is"
+			verdict = "unchanged"
 		}
 		text.wrapped(fmt.Sprintf("%s/%s: %s: ", c.Workspace, c.Cluster, verdict), "  ", c.Reason)
 		if c.Blocked != "" {
 			text.wrapped("  but ", "    ", c.Blocked)
 		}
 		if len(c.Uses) > 0 {
-			text.wrapped("  options: ", "    ", "those of the bundle, then of "+strings.Join(c.Uses, ", then of "))
+			text.wrapped("  options: ", "    ", "from the bundle, then "+strings.Join(c.Uses, ", then "))
 		}
 		if len(c.Groups) > 0 {
 			text.wrapped("  groups: ", "    ", strings.Join(c.Groups, ", "))
@@ -65,7 +65,7 @@ func (t *explainText) entries(what string, entries []target.Entry) {
 // printChanges has what is created, changed and removed first, and a line with how many there are of each.
 func printChanges(out io.Writer, changes []delivery.DeploymentChange) error {
 	err := columns(out, func(table io.Writer) {
-		fmt.Fprintln(table, "ACTION\tCLUSTER\tDEPLOYMENT IN\tWHAT AND WHY")
+		fmt.Fprintln(table, "ACTION\tCLUSTER\tNAMESPACE\tDETAILS")
 		for _, c := range changes {
 			name := "-"
 			if c.Cluster != "" {

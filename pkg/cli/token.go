@@ -21,23 +21,26 @@ import (
 
 func tokenCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "token",
-		Usage: "make, see and end registration tokens, with which agents register clusters",
+		Name:        "token",
+		Usage:       "Create, list and delete registration tokens",
+		Description: "Examples:\n\n   fleet token create edge --wait\n   fleet token list",
 		Subcommands: []*cli.Command{
 			tokenCreateCommand(),
 			{
-				Name:   "list",
-				Usage:  "list registration tokens: until when they are good, and for whom",
-				Flags:  append(listFlags(), outputFlag()),
-				Action: listTokens,
+				Name:        "list",
+				Usage:       "List registration tokens with their expiry and scope",
+				Description: "Examples:\n\n   fleet token list -n fleet-default",
+				Flags:       append(listFlags(), outputFlag()),
+				Action:      listTokens,
 			},
 			tokenValuesCommand(),
 			{
-				Name:      "delete",
-				Usage:     "delete registration tokens; clusters that are registered are not touched",
-				ArgsUsage: "NAME...",
-				Flags:     workspaceFlags(),
-				Action:    deleteTokens,
+				Name:        "delete",
+				Usage:       "Delete registration tokens, keeping registered clusters",
+				Description: "Examples:\n\n   fleet token delete edge -n fleet-default",
+				ArgsUsage:   "NAME...",
+				Flags:       workspaceFlags(),
+				Action:      deleteTokens,
 			},
 		},
 	}
@@ -123,7 +126,7 @@ func (r tokenRow) limits() string {
 		said = append(said, fmt.Sprintf("%d clients", n))
 	}
 	if r.RequireApproval {
-		said = append(said, "who is approved")
+		said = append(said, "approved clusters")
 	}
 	if len(said) == 0 {
 		said = append(said, "any cluster")
@@ -171,7 +174,7 @@ func printTokens(out io.Writer, rows []tokenRow, namespace string, now time.Time
 		return nothing(out, "registration tokens", namespace)
 	}
 	return columns(out, func(table io.Writer) {
-		fmt.Fprintln(table, "WORKSPACE\tNAME\tSTATE\tENDS\tGOOD FOR\tSECRET\tNOTE")
+		fmt.Fprintln(table, "WORKSPACE\tNAME\tSTATE\tEXPIRES\tVALID FOR\tSECRET\tNOTE")
 		for _, r := range rows {
 			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", r.Workspace, r.Name, printable(r.State, maxWord), until(r.Expires, now),
 				cut(printable(r.limits(), maxSentence), widthDetail), orDash(r.Secret), orDash(cut(printable(r.Message, maxSentence), widthCell)))
@@ -205,9 +208,9 @@ func deleteToken(c *cli.Context, h *hub, o object) error {
 	if err != nil && !apierrors.IsNotFound(err) {
 		return fmt.Errorf("deleting %s %s: %w", kindToken, o, err)
 	}
-	text := "Its account ends within moments; agents that are registered are not touched."
+	text := "Its ServiceAccount will be deleted shortly; registered agents are not affected."
 	if cluster, _ := registration.MadeForCluster(token); cluster != "" {
-		text = fmt.Sprintf("The hub makes another when it imports cluster %s again.", cluster)
+		text = fmt.Sprintf("The hub creates another when it imports cluster %s again.", cluster)
 	}
 	_, err = fmt.Fprintf(c.App.Writer, "Deleted token %s. %s\n", o, text)
 	return err

@@ -45,27 +45,29 @@ func waitFlags() []cli.Flag {
 
 func checkTimeout(c *cli.Context) error {
 	if c.Duration(flagTimeout) <= 0 {
-		return usagef("--%s is %s: it must be longer than nothing, such as 90s", flagTimeout, c.Duration(flagTimeout))
+		return usagef("--%s is %s: it must be positive, such as 90s", flagTimeout, c.Duration(flagTimeout))
 	}
 	return nil
 }
 
 func tokenCreateCommand() *cli.Command {
 	flags := append(workspaceFlags(), outputFlag(),
-		&cli.StringFlag{Name: flagTTL, Value: defaultTTL, Usage: "how long the token is good, such as 90m, 24h or 7d; 0 for no end"},
-		&cli.IntFlag{Name: flagMaxUses, Usage: "how many requests it grants, at most 1000; 0 for no limit"},
-		&cli.StringFlag{Name: flagClusterName, Usage: "the only Cluster that it registers, and the name that this one gets"},
-		&cli.StringSliceFlag{Name: flagClientID, Usage: "a client ID that it registers; once for each. Without it any"},
-		&cli.StringSliceFlag{Name: flagLabel, Usage: "key of a label that an agent may give to its new Cluster; once for each, '' for none. Without it any but reserved ones"},
-		&cli.BoolFlag{Name: flagApproval, Usage: "each request waits until a person approves it"},
+		&cli.StringFlag{Name: flagTTL, Value: defaultTTL, Usage: "token lifetime, such as 90m, 24h or 7d; 0 for no expiry"},
+		&cli.IntFlag{Name: flagMaxUses, Usage: "maximum number of registrations, up to 1000; 0 for no limit"},
+		&cli.StringFlag{Name: flagClusterName, Usage: "register only the Cluster with this name, creating it if needed"},
+		&cli.StringSliceFlag{Name: flagClientID, Usage: "client ID allowed to register; repeatable (default: any)"},
+		&cli.StringSliceFlag{Name: flagLabel, Usage: "label key that an agent may set on its new Cluster; repeatable, '' for none (default: any unreserved key)"},
+		&cli.BoolFlag{Name: flagApproval, Usage: "require manual approval of each registration"},
 		&cli.StringFlag{Name: flagSystem, Value: names.DefaultSystemNamespace, Usage: "namespace of the hub's controller and its configuration"},
 	)
 	return &cli.Command{
 		Name:      "create",
-		Usage:     "make a registration token",
+		Usage:     "Create a registration token",
 		ArgsUsage: "NAME",
-		Description: "Makes a token with which the agent's chart registers clusters. Its values are printed by `fleet token values`.\n\n" +
-			"   fleet token create edge --cluster-name edge-2 --wait\n   (umask 077; fleet token values edge > values.yaml)",
+		Description: "Creates a token that agents use to register clusters. Print its Helm values with `fleet token values`.\n\n" +
+			"Examples:\n\n" +
+			"   fleet token create edge --cluster-name edge-2 --wait\n" +
+			"   (umask 077; fleet token values edge > values.yaml)",
 		Flags:  append(flags, waitFlags()...),
 		Action: createToken,
 	}
@@ -119,29 +121,29 @@ func makeToken(c *cli.Context, h *hub, o object, spec fleet.ClusterRegistrationT
 	made, err := h.resource(kindToken).Namespace(o.workspace).Create(c.Context, u, metav1.CreateOptions{})
 	switch {
 	case apierrors.IsAlreadyExists(err):
-		return nil, fmt.Errorf("%s %s exists already: take another name, or delete it with `fleet token delete %s -n %s`", kindToken, o, o.name, o.workspace)
+		return nil, fmt.Errorf("%s %s already exists: choose another name, or delete it with `fleet token delete %s -n %s`", kindToken, o, o.name, o.workspace)
 	case errors.Is(notServed(err), errNoHub):
 		return nil, errNoHub
 	case apierrors.IsNotFound(err):
-		return nil, fmt.Errorf("%s %s cannot be made: workspace %s does not exist; name another with -n, or make it with `kubectl create namespace %s`",
+		return nil, fmt.Errorf("cannot create %s %s: workspace %s does not exist; select another with -n, or create it with `kubectl create namespace %s`",
 			kindToken, o, o.workspace, o.workspace)
 	case err != nil:
-		return nil, fmt.Errorf("making %s %s: %w", kindToken, o, err)
+		return nil, fmt.Errorf("creating %s %s: %w", kindToken, o, err)
 	}
 	return convert[fleet.ClusterRegistrationToken](made)
 }
 
 func printCreated(out io.Writer, row tokenRow) error {
-	end := "it has no end"
+	end := "it never expires"
 	if row.Expires != nil {
-		end = "it ends " + clock(row.Expires)
+		end = "it expires " + clock(row.Expires)
 	}
-	lines := []string{fmt.Sprintf("Made token %s/%s for %s; %s.", row.Workspace, row.Name, printable(row.limits(), maxSentence), end)}
+	lines := []string{fmt.Sprintf("Created token %s/%s for %s; %s.", row.Workspace, row.Name, printable(row.limits(), maxSentence), end)}
 	if row.Expires == nil {
-		lines = append(lines, "Where the hub requires an end (chart value controller.registrationTokenTTL.required) it deletes this token.")
+		lines = append(lines, "If the hub requires a TTL (chart value controller.registrationTokenTTL.required), it will delete this token.")
 	}
 	if row.Message != "" {
-		lines = append(lines, "The hub says of it: "+printable(row.Message, maxSentence))
+		lines = append(lines, "Status: "+printable(row.Message, maxSentence))
 	}
 	lines = append(lines, fmt.Sprintf("Next: `(umask 077; fleet token values %s -n %s --wait > values.yaml)`, and install the agent's chart with that file.", row.Name, row.Workspace))
 	_, err := fmt.Fprintln(out, strings.Join(lines, "\n"))
@@ -175,10 +177,10 @@ func tokenSpec(c *cli.Context) (fleet.ClusterRegistrationTokenSpec, error) {
 	}
 	for _, id := range c.StringSlice(flagClientID) {
 		if strings.TrimSpace(id) == "" {
-			return spec, usagef("--%s is empty; leave it out to allow any", flagClientID)
+			return spec, usagef("--%s is empty; omit it to allow any", flagClientID)
 		}
 		if err := registration.ValidateClientID(id); err != nil {
-			return spec, usagef("--%s is %.64q, which no agent can have: %s", flagClientID, id, err)
+			return spec, usagef("--%s is %.64q, which is not a valid client ID: %s", flagClientID, id, err)
 		}
 		spec.ClientIDs = append(spec.ClientIDs, id)
 	}
@@ -199,9 +201,9 @@ func labelKeys(typed []string) ([]string, error) {
 		switch {
 		case key == "":
 		case len(validation.IsQualifiedName(key)) > 0:
-			return nil, usagef("--%s is %.80q: that is no key of a label", flagLabel, key)
+			return nil, usagef("--%s is %.80q: not a valid label key", flagLabel, key)
 		case registration.IsReservedLabel(key):
-			return nil, usagef("--%s is %.80q: this key is the hub's, an agent can never set it", flagLabel, key)
+			return nil, usagef("--%s is %.80q: this key is reserved for the hub", flagLabel, key)
 		default:
 			keys = append(keys, key)
 		}
@@ -218,7 +220,7 @@ func parseTTL(text string) (time.Duration, error) {
 	}
 	ttl, err := time.ParseDuration(text)
 	if err != nil || ttl < 0 || ttl > maxTTL {
-		return 0, usagef("--%s is %.32q: it must be a duration such as 90m, 24h or 7d, or 0 for no end", flagTTL, text)
+		return 0, usagef("--%s is %.32q: it must be a duration such as 90m, 24h or 7d, or 0 for no expiry", flagTTL, text)
 	}
 	return ttl, nil
 }

@@ -27,10 +27,11 @@ const lookAgain = 250 * time.Millisecond
 func tokenValuesCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "values",
-		Usage:     "print the values of a token, with which the agent's chart is installed",
+		Usage:     "Print a token's Helm values for the fleet-agent chart",
 		ArgsUsage: "NAME",
-		Description: "Prints the values file for Helm, and nothing else, to the standard output. It contains a credential: whoever\n" +
-			"reads it can ask for the registration of clusters, as far as the token goes.\n\n" +
+		Description: "Prints only the values file to standard output. It contains a credential: anyone who can read it can register\n" +
+			"clusters within the token's limits.\n\n" +
+			"Examples:\n\n" +
 			"   (umask 077; fleet token values edge > values.yaml)\n" +
 			"   helm install fleet-agent charts/fleet-agent -n cattle-fleet-system --create-namespace -f values.yaml",
 		Flags:  append(workspaceFlags(), waitFlags()...),
@@ -65,7 +66,7 @@ func printValues(c *cli.Context) error {
 		return err
 	}
 	if ready := conditions.GetCondition(token.Status.Conditions, fleet.TokenConditionReady); ready != nil && ready.Message != "" {
-		note(c, "The hub says of token %s: %s", o, ready.Message)
+		note(c, "Status of token %s: %s", o, ready.Message)
 	}
 	parsed, _ := registration.ParseValues(values) // invalid values are returned too
 	warnAddress(c, parsed.APIServerURL, parsed.APIServerCA)
@@ -79,17 +80,17 @@ func unready(token *fleet.ClusterRegistrationToken, now time.Time) error {
 	name := kindToken.name + " " + row.Workspace + "/" + row.Name
 	switch {
 	case row.State == tokenEnded:
-		return fmt.Errorf("%s has ended at %s: make a new one with `fleet token create`", name, clock(row.Expires))
+		return fmt.Errorf("%s expired at %s: create a new one with `fleet token create`", name, clock(row.Expires))
 	case row.State == tokenLeaving:
-		return fmt.Errorf("%s is being deleted: make a new one with `fleet token create`", name)
+		return fmt.Errorf("%s is being deleted: create a new one with `fleet token create`", name)
 	case row.State == tokenNew:
-		return fmt.Errorf("%s is not ready: the hub has not looked at it yet; add --wait, and if that does not help see whether the hub's controller runs", name)
+		return fmt.Errorf("%s is not ready: the hub has not reconciled it yet; add --wait, or check that the hub's controller is running", name)
 	case row.State == registration.TokenWithoutServerCA:
 		return fmt.Errorf("%s is not ready: %s", name, reasoned(row.State, row.Message))
 	case row.State != tokenReady:
 		return fmt.Errorf("%s is not ready: %s; add --wait to wait for it", name, reasoned(row.State, row.Message))
 	case row.Secret == "":
-		return fmt.Errorf("%s names no Secret in status.secretName yet; add --wait to wait for it", name)
+		return fmt.Errorf("%s has no status.secretName yet; add --wait to wait for it", name)
 	}
 	return nil
 }
@@ -101,18 +102,18 @@ func valuesOf(ctx context.Context, h *hub, token *fleet.ClusterRegistrationToken
 	}
 	name := token.Status.SecretName
 	if len(validation.IsDNS1123Subdomain(name)) > 0 {
-		return nil, fmt.Errorf("status.secretName of token %s/%s is no name of a Secret", token.Namespace, token.Name)
+		return nil, fmt.Errorf("status.secretName of token %s/%s is not a valid Secret name", token.Namespace, token.Name)
 	}
 	secret, err := h.clients.CoreV1().Secrets(token.Namespace).Get(ctx, name, metav1.GetOptions{})
 	if err != nil {
 		return nil, fmt.Errorf("reading Secret %s/%s, which has the values of token %s: %w", token.Namespace, name, token.Name, err)
 	}
 	if !isValuesOf(secret, token) {
-		return nil, fmt.Errorf("Secret %s/%s is not of token %s (type or owner differ): delete it, and the hub writes its own", token.Namespace, name, token.Name)
+		return nil, fmt.Errorf("Secret %s/%s does not belong to token %s (wrong type or owner): delete it so that the hub recreates it", token.Namespace, name, token.Name)
 	}
 	values := secret.Data[registration.KeyValues]
 	if len(values) == 0 {
-		return nil, fmt.Errorf("Secret %s/%s has no key %s: delete it, and the hub writes it anew", token.Namespace, name, registration.KeyValues)
+		return nil, fmt.Errorf("Secret %s/%s has no key %s: delete it so that the hub recreates it", token.Namespace, name, registration.KeyValues)
 	}
 	return values, nil
 }
@@ -139,7 +140,7 @@ func awaitToken(c *cli.Context, h *hub, o object, uid types.UID) (*fleet.Cluster
 		found, err := readOne[fleet.ClusterRegistrationToken](ctx, h, kindToken, o)
 		switch {
 		case apierrors.IsNotFound(err) || err == nil && found.UID != uid:
-			return false, fmt.Errorf("%s %s was deleted while it was waited for; a hub that requires an end deletes tokens without --%s", kindToken, o, flagTTL)
+			return false, fmt.Errorf("%s %s was deleted while waiting for it; a hub that requires a TTL deletes tokens without --%s", kindToken, o, flagTTL)
 		case apierrors.IsForbidden(err) || apierrors.IsUnauthorized(err):
 			return false, fmt.Errorf("waiting for %s %s: %w", kindToken, o, err)
 		case err != nil && ctx.Err() != nil && last != nil:
@@ -152,7 +153,7 @@ func awaitToken(c *cli.Context, h *hub, o object, uid types.UID) (*fleet.Cluster
 		return last == nil, givesUp(found, last)
 	})
 	if errors.Is(err, context.DeadlineExceeded) && c.Context.Err() == nil {
-		return token, fmt.Errorf("waited %s in vain: %w", timeout, last)
+		return token, fmt.Errorf("timed out after %s: %w", timeout, last)
 	}
 	return token, err
 }

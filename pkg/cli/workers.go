@@ -32,7 +32,7 @@ func kindWorkers(getenv func(string) string) map[schema.GroupVersionKind]int {
 		}
 		number, err := strconv.ParseInt(text, 10, 16)
 		if err != nil || number < 1 {
-			logrus.Warnf("%s is %.32q: it must be a number from 1 to 32767; the default holds", variable, text)
+			logrus.Warnf("%s is %.32q: it must be a number from 1 to 32767; using the default", variable, text)
 			continue
 		}
 		workers[fleet.SchemeGroupVersion.WithKind(kind)] = int(number)

@@ -18,14 +18,14 @@ func StateOf(cluster *fleet.Cluster, requests []*fleet.ClusterRegistration) (sta
 	}
 	switch state {
 	case registration.StateRevoked:
-		return state, "spec.revoked of the Cluster to be taken off"
+		return state, "spec.revoked of the Cluster to be cleared"
 	case registration.StateLeaving, registration.StateBlocked:
 		return state, waitsFor
 	}
 	if r := awaited(state, requests); r != nil {
 		reason := refusal(r)
 		if reason == "" {
-			reason = "the hub has not answered yet"
+			reason = "the hub has not processed it yet"
 		}
 		waitsFor = "request " + r.Name + ": " + reason
 	}
@@ -41,7 +41,7 @@ func awaitedUpgrade(cluster *fleet.Cluster) string {
 	if upgraded == nil || upgraded.Status == corev1.ConditionTrue {
 		return ""
 	}
-	return "its agent's upgrade: " + upgraded.Reason
+	return "agent upgrade: " + upgraded.Reason
 }
 
 // awaited is the request that a cluster waits for, nil where there is none: one that a person has to decide about, or else

@@ -54,7 +54,7 @@ func (v *view) credentialExpiry(known fleet.CredentialStatus) Expiry {
 	case (v.inUse || record.Used) && isFalse(valid) && valid.Reason == ReasonRevoked:
 		x.Note += ", was in use, revoked"
 	case (v.inUse || record.Used) && isFalse(valid):
-		x.Note += ", was in use, good no longer"
+		x.Note += ", was in use, no longer valid"
 	case v.inUse:
 		x.Note += ", in use"
 	case record.Used:
@@ -88,7 +88,7 @@ func (v *view) hubCAExpiries(known fleet.CredentialStatus) []Expiry {
 			return out
 		}
 	}
-	return append(out, Expiry{What: hubCA, Expires: utc(known.HubCAExpires), Note: "what the agent of this cluster was given"})
+	return append(out, Expiry{What: hubCA, Expires: utc(known.HubCAExpires), Note: "as provided to this cluster's agent"})
 }
 
 func utc(at *metav1.Time) *metav1.Time {

@@ -17,11 +17,11 @@ func (v *view) withoutRequest(name string) Step {
 	case v.Requests.Unknown != "":
 		step.State, step.Detail = Unknown, v.Requests.Unknown
 	case name == StepRequest && v.registered():
-		step.State, step.Reason, step.Detail = Failed, "RequestGone", "the request that was granted is gone, and what it was granted with it; the agent has to ask again"
+		step.State, step.Reason, step.Detail = Failed, "RequestGone", "the granted ClusterRegistration was deleted, which revoked its access; the agent must register again"
 	case name == StepRequest && v.byHub() && !v.isTrue(fleet.ClusterConditionImported):
 		// Nobody can ask before the hub has put the agent there.
 	case name == StepRequest:
-		step.State, step.Detail = Waits, "no request has come"
+		step.State, step.Detail = Waits, "no ClusterRegistration received"
 	}
 	return step
 }
@@ -56,7 +56,7 @@ func (v *view) grantStep() Step {
 	case isFalse(c):
 		return fromCondition(StepGrant, c, refusedState(c.Reason))
 	default:
-		step.State, step.Since, step.Detail = Waits, timeOf(r.CreationTimestamp), "the hub has not answered yet; it does as soon as its controller runs"
+		step.State, step.Since, step.Detail = Waits, timeOf(r.CreationTimestamp), "the hub has not processed it yet; check that its controller is running"
 	}
 	return step
 }
@@ -84,9 +84,9 @@ func (v *view) credentialStep() Step {
 	case !r.Status.Granted:
 		step.State, step.Since = Ahead, nil
 	case isTrue(used) && v.isFalse(fleet.ClusterConditionCredentialValid):
-		step.State, step.Since, step.Detail = Done, since(used), "the agent had it and used it; it is good no longer"
+		step.State, step.Since, step.Detail = Done, since(used), "used by the agent, but no longer valid"
 	case isTrue(used):
-		step.State, step.Since, step.Detail = Done, since(used), "the agent has it and uses it"
+		step.State, step.Since, step.Detail = Done, since(used), "in use by the agent"
 	case isFalse(ready):
 		return fromCondition(StepCredential, ready, Failed)
 	case isTrue(ready):
@@ -94,7 +94,7 @@ func (v *view) credentialStep() Step {
 	case v.registered(): // of a hub that knows no conditions
 		step.State = Done
 	default:
-		step.State, step.Detail = Waits, "the hub is making it"
+		step.State, step.Detail = Waits, "the hub is issuing it"
 	}
 	return step
 }
@@ -160,7 +160,7 @@ func (v *view) beatText() string {
 	case !v.Cluster.Status.Agent.LastSeen.IsZero():
 		said = append(said, "last check-in "+duration.HumanDuration(v.Now.Sub(v.Cluster.Status.Agent.LastSeen.Time))+" ago")
 	default:
-		said = append(said, "no heartbeat is known")
+		said = append(said, "no heartbeat recorded")
 	}
 	if version := v.Cluster.Status.Agent.Version; version != "" {
 		said = append(said, "agent version "+version)

@@ -18,11 +18,11 @@ func (v *view) next(e Explanation) string {
 	case c == nil:
 		return v.nextWithoutCluster(e)
 	case registration.IsManagedElsewhere(c):
-		return "Nothing: label fleet.cattle.io/cluster-management says that another manager has this Cluster."
+		return "Nothing: this Cluster is managed externally (label fleet.cattle.io/cluster-management)."
 	case c.DeletionTimestamp != nil:
-		return "The hub takes back what the agent was given and removes the Cluster; on the cluster itself nothing is removed."
+		return "The hub revokes the agent's access and deletes the Cluster; nothing is removed from the downstream cluster."
 	case c.Spec.Revoked:
-		return "Nothing, until spec.revoked of the Cluster is taken off."
+		return "Nothing, until spec.revoked of the Cluster is cleared."
 	}
 	for _, step := range e.Steps {
 		if step.State == Done || step.State == Unknown {
@@ -34,7 +34,7 @@ func (v *view) next(e Explanation) string {
 	}
 	for _, r := range e.Requests {
 		if WaitsForPerson(r.Reason) {
-			return "The agent that is connected goes on. " + v.nextOfRequest(r)
+			return "The connected agent keeps running. " + v.nextOfRequest(r)
 		}
 	}
 	return v.nextOfHealthy(e)
@@ -46,21 +46,21 @@ func (v *view) nextWithoutCluster(e Explanation) string {
 	}
 	for _, step := range e.Steps {
 		if step.Step == StepToken && step.State != Done {
-			return "The hub makes the token's values; then the agent's chart has to be installed on the cluster with them."
+			return "Wait for the hub to generate the token's values, then install the agent's chart on the cluster with them."
 		}
 	}
 	name := "NAME"
 	if v.Token.Value != nil {
 		name = v.Token.Value.Name
 	}
-	return fmt.Sprintf("Somebody installs the agent's chart on the cluster with the values of the token: `fleet token values %s -n %s`.", name, v.Workspace)
+	return fmt.Sprintf("Install the agent's chart on the cluster with the values of the token: `fleet token values %s -n %s`.", name, v.Workspace)
 }
 
 // nextOfRequest says what ends it that a request is not granted.
 func (v *view) nextOfRequest(r Request) string {
 	who := "Request " + r.Name + ": "
 	if unreadablePin(v.Cluster) && r.Reason == ReasonIdentityConflict {
-		return who + "annotation fleet.cattle.io/identity of the Cluster has to be restored, or removed to let the next request bind it anew."
+		return who + "restore the Cluster's fleet.cattle.io/identity annotation, or remove it to let the next request bind the Cluster again."
 	}
 	text := who + endedBy(r.Reason)
 	if len(r.Commands) > 0 {
@@ -82,9 +82,9 @@ func (v *view) nextOf(step Step) string {
 	switch step.Step {
 	case StepPlace:
 		if step.State == Failed {
-			return "The hub goes on by itself as soon as this is mended: " + step.Detail
+			return "The hub continues automatically once this is fixed: " + step.Detail
 		}
-		return "The hub makes the cluster's namespace as soon as its controller runs."
+		return "The hub creates the cluster's namespace once its controller is running."
 	case StepToken:
 		return v.nextOfToken(step)
 	case StepAgent:
@@ -99,7 +99,7 @@ func (v *view) nextOf(step Step) string {
 		if step.State == Failed {
 			return v.nextOfLost()
 		}
-		return "The agent fetches its credential, tests it and sends its first heartbeat, within seconds if it runs and reaches the hub."
+		return "The agent fetches and tests its credential, then sends its first heartbeat. This takes seconds if it is running and can reach the hub."
 	case StepHeartbeat:
 		return "The agent sends its first heartbeat as soon as it has fetched and tested its credential."
 	case StepAfter:
@@ -115,22 +115,22 @@ func (v *view) nextOfToken(step Step) string {
 	case step.State == Failed && v.Token.Value == nil:
 		return v.nextOfLost()
 	case step.State == Failed:
-		return "Registration waits until the token can be used again, which the hub tries by itself; the detail says what is in its way."
+		return "Registration is blocked until the token is usable again. The hub retries automatically; see the step's detail for the cause."
 	case v.Token.Value != nil:
-		return "The hub makes the token's values, within moments."
+		return "The hub will generate the token's values shortly."
 	}
-	return fmt.Sprintf("Somebody installs the agent's chart on the cluster with the values of a token: `fleet token create NAME -n %s --cluster-name %s --wait`, then `fleet token values`.", v.Workspace, v.Name)
+	return fmt.Sprintf("Install the agent's chart on the cluster with the values of a token: `fleet token create NAME -n %s --cluster-name %s --wait`, then `fleet token values`.", v.Workspace, v.Name)
 }
 
 func (v *view) nextOfAgent(step Step) string {
 	if !v.byHub() {
-		return "Somebody installs the agent's chart on the cluster with the values of a token, and the agent asks for its registration."
+		return "Install the agent's chart on the cluster with the values of a token; the agent then registers."
 	}
 	secret := v.kubeconfigSecret()
 	text, known := importRemedies[step.Reason]
 	switch {
 	case !known && step.State == Failed:
-		return "The hub tries again when what the detail names is mended."
+		return "Fix the problem in the step's detail; the hub then retries."
 	case !known:
 		return "The hub imports the cluster with the kubeconfig of Secret " + secret + ", within seconds."
 	case strings.Contains(text, "%s"):
@@ -145,19 +145,19 @@ func (v *view) nextOfAbsence() string {
 	if h := v.Hub.Value; h != nil && h.URL != "" {
 		hub = h.URL
 	}
-	text := "The agent asks for its registration as soon as its pod runs and reaches " + hub
+	text := "The agent registers once its pod is running and can reach " + hub
 	if v.byHub() {
-		return text + "; if it does not, the hub puts it there once more 10 minutes after the import."
+		return text + "; otherwise the hub redeploys it 10 minutes after the import."
 	}
-	return text + "; one that has joined before, as after a readmission, needs the values of a new token for that."
+	return text + "; an agent that has joined before, such as a readmitted one, needs the values of a new token."
 }
 
 // nextOfLost is for an agent that cannot go on with what it has.
 func (v *view) nextOfLost() string {
 	if v.byHub() {
-		return "The hub imports the cluster again by itself, with a new token."
+		return "The hub imports the cluster again automatically, with a new token."
 	}
-	return fmt.Sprintf("Nothing by itself: the hub cannot reach this cluster. Upgrade the agent's chart with the values of a new token: `fleet token create NAME -n %s --cluster-name %s --wait`, then `fleet token values`.", v.Workspace, v.Name)
+	return fmt.Sprintf("Action required: the hub cannot reach this cluster. Upgrade the agent's chart with the values of a new token: `fleet token create NAME -n %s --cluster-name %s --wait`, then `fleet token values`.", v.Workspace, v.Name)
 }
 
 // nextOfTrouble is for an agent that was registered.
@@ -166,21 +166,21 @@ func (v *view) nextOfTrouble() string {
 	case v.isFalse(fleet.ClusterConditionCredentialValid):
 		return v.nextOfLost()
 	case v.isFalse(fleet.ClusterConditionAgentConnected) && v.byHub():
-		text := "The hub puts the agent there again by itself, ever more slowly, at last every 30 minutes"
+		text := "The hub redeploys the agent automatically, with a backoff of up to 30 minutes"
 		if c := v.condition(fleet.ClusterConditionImported); isFalse(c) {
 			return text + "; the last attempt: " + join(c.Reason, c.Message)
 		}
-		return text + "; if the agent is only cut off, it connects again by itself."
+		return text + "; if only the network is down, the agent reconnects automatically."
 	case v.isFalse(fleet.ClusterConditionAgentConnected):
-		return "The agent connects again by itself once it runs and reaches the hub; the hub cannot reach this cluster, so look at the agent there."
+		return "The agent reconnects once it is running and can reach the hub. The hub cannot reach this cluster, so check the agent there."
 	case v.suspected():
-		return fmt.Sprintf("Somebody finds out which agent is the copy, ends it, and says so: `fleet cluster approve %s -n %s`. Until then neither is given anything new.", v.Name, v.Workspace)
+		return fmt.Sprintf("Find and stop the cloned agent, then run `fleet cluster approve %s -n %s`. Until then neither agent receives updates.", v.Name, v.Workspace)
 	case v.isFalse(fleet.ClusterConditionAgentUpgraded):
-		return "The old agent goes on until the new one can take over; the detail says what is in its way."
+		return "The old agent keeps running until the new one can take over; see the step's detail for the cause."
 	case v.isFalse(fleet.ClusterConditionReconciled):
-		return "The agent goes on as it is; its bundle is written once what the detail names is put right."
+		return "The agent keeps running unchanged; its bundle is updated once the problem in the step's detail is fixed."
 	}
-	return "The hub judges the agent by its next heartbeat."
+	return "The hub updates the agent's status at its next heartbeat."
 }
 
 // nextOfHealthy is for a cluster that waits for nothing.
@@ -196,11 +196,11 @@ func (v *view) nextOfHealthy(e Explanation) string {
 		}
 	}
 	if soonest != nil {
-		return fmt.Sprintf("The cluster is connected and waits for nothing; but its %s %s, and somebody has to replace it.", soonest.What, ends(soonest.Expires.Time, v.Now))
+		return fmt.Sprintf("The cluster is connected, but its %s %s and must be replaced.", soonest.What, ends(soonest.Expires.Time, v.Now))
 	}
-	text := "Nothing is awaited"
+	text := "No action needed"
 	if len(e.Expiries) > 0 && e.Expiries[0].What == agentCredential && e.Expiries[0].Renewal != nil {
-		return text + "; the agent's credential is renewed by itself from " + stamp(e.Expiries[0].Renewal.Time) + " on."
+		return text + "; the agent's credential is renewed automatically from " + stamp(e.Expiries[0].Renewal.Time) + "."
 	}
 	return text + "."
 }
@@ -211,7 +211,7 @@ const expirySoon = 30 * 24 * time.Hour
 // ends says when something ends or has ended.
 func ends(at, now time.Time) string {
 	if !at.After(now) {
-		return fmt.Sprintf("ended %s (%s ago)", stamp(at), duration.HumanDuration(now.Sub(at)))
+		return fmt.Sprintf("expired %s (%s ago)", stamp(at), duration.HumanDuration(now.Sub(at)))
 	}
-	return fmt.Sprintf("ends %s (in %s)", stamp(at), duration.HumanDuration(at.Sub(now)))
+	return fmt.Sprintf("expires %s (in %s)", stamp(at), duration.HumanDuration(at.Sub(now)))
 }

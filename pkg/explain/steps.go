@@ -29,7 +29,7 @@ func (v *view) placeStep() Step {
 	c := v.condition(fleet.ClusterConditionProcessed)
 	switch {
 	case v.Cluster == nil:
-		step.State, step.Detail = Ahead, "the hub makes the Cluster and its namespace when it grants a request"
+		step.State, step.Detail = Ahead, "the hub creates the Cluster and its namespace when it grants a request"
 	case v.Cluster.DeletionTimestamp != nil:
 		step.Since, step.Reason, step.Detail = timeOf(*v.Cluster.DeletionTimestamp), "Leaving", "the Cluster is being deleted"
 		if isFalse(c) && c.Message != "" {
@@ -42,7 +42,7 @@ func (v *view) placeStep() Step {
 	case v.Cluster.Status.Namespace != "":
 		step.State, step.Detail = Done, "namespace "+v.Cluster.Status.Namespace
 	default:
-		step.Since, step.Detail = timeOf(v.Cluster.CreationTimestamp), "the hub has not looked at this Cluster yet; it does as soon as its controller runs"
+		step.Since, step.Detail = timeOf(v.Cluster.CreationTimestamp), "the hub has not reconciled this Cluster yet; check that its controller is running"
 	}
 	return step
 }
@@ -58,21 +58,21 @@ func (v *view) tokenStep() Step {
 	token := v.Token.Value
 	switch {
 	case name == "" && v.Requests.Unknown != "":
-		step.State, step.Detail = Unknown, "the token is named by the request, which cannot be read"
+		step.State, step.Detail = Unknown, "cannot read the ClusterRegistration that names the token"
 	case name == "" && token == nil:
-		step.Detail = "no agent has come with a token yet"
+		step.Detail = "no agent has presented a token yet"
 		if v.registered() {
-			step.State, step.Detail = Done, "the request that named the token is gone"
+			step.State, step.Detail = Done, "the ClusterRegistration that named the token was deleted"
 		}
 	case v.Token.Unknown != "":
 		step.State, step.Detail = Unknown, v.Token.Unknown
 	case token == nil && v.tokenOver():
-		step.State, step.Detail = Done, name+" has ended; nobody needs it any more"
+		step.State, step.Detail = Done, name+" has expired and is no longer needed"
 	case token == nil && v.byHub():
-		step.State, step.Detail = Ahead, "the hub makes "+name+" when it imports the cluster"
+		step.State, step.Detail = Ahead, "the hub creates "+name+" when it imports the cluster"
 	case token == nil:
 		step.State, step.Reason = Failed, "TokenUnknown"
-		step.Detail = "token " + name + " has ended, was deleted or never existed in " + v.Workspace
+		step.Detail = "token " + name + " has expired, was deleted or never existed in " + v.Workspace
 	default:
 		return livingToken(step, token)
 	}
@@ -83,9 +83,9 @@ func livingToken(step Step, token *fleet.ClusterRegistrationToken) Step {
 	c := conditions.GetCondition(token.Status.Conditions, fleet.TokenConditionReady)
 	what := token.Name
 	if token.Status.Expires != nil {
-		what += ", ends " + stamp(token.Status.Expires.Time)
+		what += ", expires " + stamp(token.Status.Expires.Time)
 	} else {
-		what += ", has no end"
+		what += ", never expires"
 	}
 	switch {
 	case isTrue(c):
@@ -99,7 +99,7 @@ func livingToken(step Step, token *fleet.ClusterRegistrationToken) Step {
 	case token.Status.SecretName != "": // of a hub that knows no conditions
 		step.State, step.Detail = Done, what
 	default:
-		step.Since, step.Detail = timeOf(token.CreationTimestamp), "the hub has not looked at token "+token.Name+" yet"
+		step.Since, step.Detail = timeOf(token.CreationTimestamp), "the hub has not reconciled token "+token.Name+" yet"
 	}
 	return step
 }
@@ -130,12 +130,12 @@ func (v *view) agentStep() Step {
 
 // importText says what the last import did.
 func (v *view) importText() string {
-	said := []string{"put there by the hub"}
+	said := []string{"deployed by the hub"}
 	if v.hasImport && v.imported.Namespace != "" {
 		said = append(said, "namespace "+v.imported.Namespace)
 	}
 	if v.hasImport && v.imported.Attempts > 0 {
-		said = append(said, fmt.Sprintf("to heal it, attempt %d", v.imported.Attempts))
+		said = append(said, fmt.Sprintf("recovery attempt %d", v.imported.Attempts))
 	}
 	return strings.Join(said, ", ")
 }
@@ -152,9 +152,9 @@ func (v *view) chartStep() Step {
 	case v.registered() || v.Cluster != nil && !v.Cluster.Status.Agent.LastSeen.IsZero():
 		step.State, step.Detail = Done, "installed by its chart"
 	case v.Requests.Unknown != "":
-		step.State, step.Detail = Unknown, "the hub sees this agent by its request, which cannot be read"
+		step.State, step.Detail = Unknown, "cannot read this agent's ClusterRegistration"
 	default:
-		step.Detail = "the hub cannot see whether the agent's chart is installed before the agent asks"
+		step.Detail = "the hub cannot detect the agent until it requests registration"
 	}
 	return step
 }

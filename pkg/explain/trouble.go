@@ -94,14 +94,14 @@ func (v *view) identity() *Identity {
 	if v.shown {
 		id.Instance, id.Key, id.Token = v.holder.Instance, v.holder.Fingerprint, v.holder.Digest
 		if id.PinnedKey != "" && id.Key != "" && id.Key != id.PinnedKey {
-			notes = append(notes, "the agent that sends heartbeats shows another key than the one that the Cluster is bound to")
+			notes = append(notes, "the key in the agent's heartbeats differs from the one the Cluster is bound to")
 		}
 		if !v.inUse && v.Requests.Unknown == "" {
-			notes = append(notes, "the agent uses a credential that no request of this cluster has record of")
+			notes = append(notes, "the agent uses a credential that is not recorded in any ClusterRegistration of this cluster")
 		}
 	}
 	if v.foreignLease {
-		notes = append(notes, "the Lease in the namespace that status.namespace names is another cluster's")
+		notes = append(notes, "the Lease in status.namespace belongs to another cluster")
 	}
 	id.Note = strings.Join(notes, "; ")
 	if id == (Identity{}) {

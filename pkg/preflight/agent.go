@@ -67,9 +67,9 @@ func (j joiner) isHub(hub thisHub, found []resident) bool {
 func decideAgents(found []resident, err error, hub thisHub, j joiner) finding {
 	if err != nil {
 		if apierrors.IsForbidden(err) {
-			return skip("the account may not look")
+			return skip("no permission to check")
 		}
-		return doubt("it could not be looked for: "+word(timedOut(err).Error()), "Look for Deployment "+names.AgentDeployment+" on the cluster.")
+		return doubt("cannot check for an existing agent: "+word(timedOut(err).Error()), "Look for Deployment "+names.AgentDeployment+" on the cluster.")
 	}
 	var lines []string
 	ours := true
@@ -81,19 +81,19 @@ func decideAgents(found []resident, err error, hub thisHub, j joiner) finding {
 	switch {
 	case j.isHub(hub, found):
 		return doubt(strings.TrimSuffix("this cluster is a hub itself; "+text, "; "),
-			"Give the kubeconfig of another cluster: a hub makes a Cluster of itself, "+names.DefaultLocalWorkspace+"/"+names.LocalCluster+" (bootstrap.enabled of its chart).")
+			"Use the kubeconfig of another cluster: a hub registers itself as Cluster "+names.DefaultLocalWorkspace+"/"+names.LocalCluster+" (bootstrap.enabled of its chart).")
 	case len(found) == 0:
-		return fine("there is none")
+		return fine("no existing agent")
 	case !ours && hub.unknown():
-		return doubt(text, "Give --kubeconfig of the hub that is to have the cluster: only then can its own agent be told from another hub's.")
+		return doubt(text, "Pass the target hub's --kubeconfig to check whether this agent belongs to it.")
 	case !ours:
-		return doubt(text, "An agent reports to one hub. To bring the cluster here, follow docs/operations.md, Move a cluster to another hub.")
+		return doubt(text, "An agent reports to one hub. To move the cluster here, follow docs/operations.md, Move a cluster to another hub.")
 	}
 	if already := clustersOf(found, hub); len(already) > 0 && !j.chart {
 		return doubt(text+": it is already Cluster "+strings.Join(already, ", ")+" of this hub",
-			"Nothing needs to be done for that Cluster itself. As another Cluster it would be blocked (AgentNamespaceTaken) or take the agent away: delete the first one before.")
+			"That Cluster needs no action. To register under another name, delete it first: a second Cluster would be blocked (AgentNamespaceTaken) or take over the agent.")
 	}
-	return fine(text + ": it is this hub's, and joins anew")
+	return fine(text + ": it belongs to this hub and will register again")
 }
 
 // clustersOf are the Clusters of a hub that agents on a cluster belong to, without those that are gone.
@@ -126,25 +126,25 @@ func (r resident) hub() string {
 func (r resident) String() string {
 	text := "there is an agent in namespace " + word(r.namespace)
 	if !r.runs {
-		text = "there are secrets of an agent in namespace " + word(r.namespace) + ", and no Deployment"
+		text = "there are agent Secrets in namespace " + word(r.namespace) + ", but no Deployment"
 	}
 	if r.by != "" {
-		text += ", put there by " + r.by
+		text += ", installed by " + r.by
 	}
 	if r.reportsTo != "" {
 		text += fmt.Sprintf(", which reports to %s as %s", shownAddress(r.reportsTo), word(r.as))
 	}
 	if r.joins != "" {
-		text += ", which is to join " + shownAddress(r.joins)
+		text += ", which is configured to join " + shownAddress(r.joins)
 	}
 	switch {
 	case r.marked && r.mark.Name == "":
-		text += "; its namespace has a mark that cannot be read"
+		text += "; its namespace has an invalid ownership annotation"
 	case r.marked:
-		text += fmt.Sprintf("; its namespace is marked as that of Cluster %s/%s of the hub whose kube-system has UID %s", r.mark.Namespace, r.mark.Name, r.mark.Hub)
+		text += fmt.Sprintf("; its namespace is annotated as owned by Cluster %s/%s of the hub whose kube-system has UID %s", r.mark.Namespace, r.mark.Name, r.mark.Hub)
 	}
 	if r.unread {
-		text += "; its secrets may not be read"
+		text += "; no permission to read its Secrets"
 	}
 	return text
 }

@@ -41,7 +41,7 @@ func parseAgentValues(document []byte) (agentValues, error) {
 	var v agentValues
 	if userfile.Unmarshal(document, &v) != nil {
 		// The parser's own words may repeat a piece of a value.
-		return agentValues{}, errors.New("a value has another type than the chart fleet-agent knows: agentTLSMode, proxy, noProxy and proxyCACert are texts, extraEnv is a list of variables, agent.rules one of rules")
+		return agentValues{}, errors.New("a value has the wrong type for the fleet-agent chart: agentTLSMode, proxy, noProxy and proxyCACert must be strings, extraEnv a list of variables and agent.rules a list of rules")
 	}
 	return v, nil
 }
@@ -97,16 +97,16 @@ func (v agentValues) surroundings(hub *url.URL) (clientconfig.ProxyEnv, proxyCho
 	if v.Proxy != "" && env[name] == v.Proxy {
 		from = "value proxy"
 	}
-	choice := proxyChoice{reason: "the values name none, and the environment of this machine is not the agent's"}
+	choice := proxyChoice{reason: "the values set no proxy, and this machine's environment does not apply to the agent"}
 	if len(elsewhere) > 0 {
-		choice.uncertain = "the value of " + strings.Join(elsewhere, ", ") + " lies in another object on the cluster, and is not known here"
-		choice.remedy = "Give a values file with the proxy written out to this command, to have the way of the agent looked at."
+		choice.uncertain = "the value of " + strings.Join(elsewhere, ", ") + " is stored in another object on the cluster and cannot be read here"
+		choice.remedy = "To check the agent's network path, pass a values file that sets the proxy explicitly."
 	}
 	if env[name] == "" {
 		return around, choice
 	}
 	if _, err := parseProxy(env[name]); err != nil {
-		choice.trouble, choice.remedy = fmt.Sprintf("%s is no URL of a proxy", from), "Write it as http://proxy.example.com:3128."
+		choice.trouble, choice.remedy = fmt.Sprintf("%s is not a valid proxy URL", from), "Write it as http://proxy.example.com:3128."
 		return around, choice
 	}
 	noProxy := env["NO_PROXY"]
@@ -120,7 +120,7 @@ func (v agentValues) surroundings(hub *url.URL) (clientconfig.ProxyEnv, proxyCho
 	case err != nil:
 		choice.trouble, choice.remedy = "the proxy of the values cannot be used", "Correct the values proxy and noProxy."
 	case chosen == nil:
-		choice.reason = from + " is set, and noProxy, or a loopback address, keeps the hub's address from it"
+		choice.reason = from + " is set, but the hub's address matches noProxy or is a loopback address"
 	default:
 		choice.url, choice.reason = chosen, from
 	}
@@ -134,7 +134,7 @@ func parseProxy(raw string) (*url.URL, error) {
 	}
 	u, err := url.Parse(raw)
 	if err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" && u.Scheme != "socks5" {
-		return nil, errors.New("no URL of a proxy")
+		return nil, errors.New("invalid proxy URL")
 	}
 	return u, nil
 }

@@ -145,7 +145,7 @@ func (c *caller) installer(ctx context.Context, needs []need) allowed {
 // timedOut turns the end of a call's time into words.
 func timedOut(err error) error {
 	if isTimeout(err) {
-		return errors.New("no answer in time")
+		return errors.New("timed out")
 	}
 	return err
 }

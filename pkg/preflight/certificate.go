@@ -41,7 +41,7 @@ func namesOf(cert *x509.Certificate) string {
 		names = append(names, ip.String())
 	}
 	if len(names) == 0 {
-		return "no address at all"
+		return "no addresses"
 	}
 	more := ""
 	if len(names) > 20 {
@@ -69,20 +69,20 @@ func parsePEM(bundle []byte) []*x509.Certificate {
 // decideCA judges the CA that was given. A bundle may have an old CA beside the one in use.
 func decideCA(bundle []byte, mode string, words wording, now time.Time) finding {
 	if len(bundle) == 0 {
-		return fine("none is given; the roots of this machine's system count")
+		return fine("no CA is set; using this machine's system roots")
 	}
 	certs := parsePEM(bundle)
 	if len(certs) == 0 {
-		return failure("it holds no certificate", "Put the CA of the API server as PEM, one or more CERTIFICATE blocks, into "+words.ca+".")
+		return failure("it contains no certificate", "Put the CA of the API server as PEM, one or more CERTIFICATE blocks, into "+words.ca+".")
 	}
 	var lines []string
 	var ended, soon int
 	for _, cert := range certs {
-		line := fmt.Sprintf("%s, until %s", describe(cert), day(cert.NotAfter))
+		line := fmt.Sprintf("%s, valid until %s", describe(cert), day(cert.NotAfter))
 		switch {
 		case now.After(cert.NotAfter):
 			ended++
-			line += " (it has ended)"
+			line += " (expired)"
 		case endsSoon(cert.NotBefore, cert.NotAfter, now):
 			soon++
 			line += fmt.Sprintf(" (%s left)", left(cert.NotAfter, now))
@@ -90,12 +90,12 @@ func decideCA(bundle []byte, mode string, words wording, now time.Time) finding 
 		lines = append(lines, line)
 	}
 	found := fmt.Sprintf("agentTLSMode %s; %s", mode, strings.Join(lines, "; "))
-	renew := "Put the CA that follows beside it into " + words.ca + " before the old one ends."
+	renew := "Add the next CA to " + words.ca + " before the old one expires."
 	switch {
 	case ended == len(certs):
-		return failure(found, "Put the CA that the API server uses today into "+words.ca+".")
+		return failure(found, "Put the API server's current CA into "+words.ca+".")
 	case ended > 0:
-		return doubt(found, "Take the CA that has ended out of "+words.ca+" if the server does not use it any more.")
+		return doubt(found, "Remove the expired CA from "+words.ca+" if the server no longer uses it.")
 	case soon > 0:
 		return doubt(found, renew)
 	}
@@ -107,18 +107,18 @@ func decideClientCertificate(certPEM, keyPEM []byte, now time.Time) finding {
 	const again = "Have the cluster issue a new client certificate and put it and its key into client-certificate-data and client-key-data."
 	pair, err := tls.X509KeyPair(certPEM, keyPEM)
 	if err != nil {
-		return failure("client-certificate-data and client-key-data do not go together or are no PEM", again)
+		return failure("client-certificate-data and client-key-data do not match or are not valid PEM", again)
 	}
 	cert, err := x509.ParseCertificate(pair.Certificate[0])
 	if err != nil {
 		return failure("client-certificate-data cannot be read", again)
 	}
-	found := fmt.Sprintf("%s, until %s", describe(cert), day(cert.NotAfter))
+	found := fmt.Sprintf("%s, valid until %s", describe(cert), day(cert.NotAfter))
 	switch {
 	case now.After(cert.NotAfter):
-		return failure(found+": it has ended", again)
+		return failure(found+": it has expired", again)
 	case now.Before(cert.NotBefore):
-		return failure(fmt.Sprintf("%s: it begins at %s", found, day(cert.NotBefore)), "Set this machine's clock, or wait until the certificate is good.")
+		return failure(fmt.Sprintf("%s: not valid before %s", found, day(cert.NotBefore)), "Set this machine's clock, or wait until the certificate is valid.")
 	case endsSoon(cert.NotBefore, cert.NotAfter, now):
 		return doubt(fmt.Sprintf("%s: %s left", found, left(cert.NotAfter, now)), again)
 	}

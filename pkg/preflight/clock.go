@@ -38,7 +38,7 @@ func (c clocks) there() time.Time { return c.here.Add(c.ahead) }
 
 func decideClock(c clocks) finding {
 	if !c.known {
-		return skip("the server did not say its time")
+		return skip("the server did not report its time")
 	}
 	size, direction := c.ahead.Abs().Round(time.Second), "ahead of"
 	if c.ahead < 0 {
@@ -51,16 +51,16 @@ func decideClock(c clocks) finding {
 	if size <= maxSkew {
 		return fine(found)
 	}
-	return doubt(found, "Set both clocks by a time server: certificates and tokens that one side makes are not yet good, or already over, for the other.")
+	return doubt(found, "Synchronize both clocks with NTP: otherwise one side may reject the other's certificates and tokens as expired or not yet valid.")
 }
 
 // decideToken judges the times of a token by both clocks. Who checks it is the server.
 func decideToken(token string, c clocks, words wording) finding {
 	claims, err := registration.ParseClaims(token)
 	if err != nil {
-		return fine("it does not say until when it is good (it is no JWT)")
+		return fine("expiry unknown (the token is not a JWT)")
 	}
-	owner := "it is for " + word(claims.Subject)
+	owner := "issued for " + word(claims.Subject)
 	again := words.renew
 	begins := claims.NotBefore
 	if begins.IsZero() {
@@ -68,17 +68,17 @@ func decideToken(token string, c clocks, words wording) finding {
 	}
 	switch {
 	case !claims.Expires.IsZero() && c.there().After(claims.Expires):
-		return failure(fmt.Sprintf("%s; it ended at %s%s", owner, day(claims.Expires), byClock(c)), again)
+		return failure(fmt.Sprintf("%s; it expired at %s%s", owner, day(claims.Expires), byClock(c)), again)
 	case begins.After(c.there().Add(maxSkew)):
-		return failure(fmt.Sprintf("%s; it is good from %s on, which is to come%s", owner, day(begins), byClock(c)),
-			"Set the clock of the server, or take a token that this server has made.")
+		return failure(fmt.Sprintf("%s; it is not valid before %s%s", owner, day(begins), byClock(c)),
+			"Correct the server's clock, or use a token that this server issued.")
 	case claims.Expires.IsZero():
-		return fine(owner + "; it has no end")
+		return fine(owner + "; it never expires")
 	}
-	found := fmt.Sprintf("%s; it ends at %s, %s from now", owner, day(claims.Expires), duration.HumanDuration(claims.Expires.Sub(c.there())))
+	found := fmt.Sprintf("%s; it expires at %s, %s from now", owner, day(claims.Expires), duration.HumanDuration(claims.Expires.Sub(c.there())))
 	switch {
 	case c.here.After(claims.Expires) || begins.After(c.here.Add(maxSkew)):
-		return doubt(found+" by the server's clock; by this machine's it is not good", "Set the clock of this machine.")
+		return doubt(found+" by the server's clock; by this machine's it is not valid", "Set the clock of this machine.")
 	case endsSoon(begins, claims.Expires, c.there()):
 		return doubt(found, again)
 	}

@@ -12,25 +12,25 @@ import (
 )
 
 var clusterWords = wording{
-	address:    "the kubeconfig of the cluster that is to join",
-	ca:         "the kubeconfig of the cluster that is to join",
-	proxy:      "the kubeconfig of the cluster that is to join",
+	address:    "the downstream cluster's kubeconfig",
+	ca:         "the downstream cluster's kubeconfig",
+	proxy:      "the downstream cluster's kubeconfig",
 	proxyUser:  "kubectl",
-	credential: "the kubeconfig of the cluster that is to join",
-	renew:      "Put a credential that this API server knows into the kubeconfig of the cluster that is to join.",
+	credential: "the downstream cluster's kubeconfig",
+	renew:      "Put a credential that this API server accepts into the downstream cluster's kubeconfig.",
 }
 
 // checkCluster looks at the cluster that the chart fleet-agent is to be installed on, with the account of whoever installs.
 func checkCluster(ctx context.Context, l *ledger, b registration.Bootstrap, more agentValues, o Options) {
 	if o.Other == nil {
-		l.record(CheckCluster, skip("not looked at: give --kubeconfig or --context of the cluster that is to join"))
+		l.record(CheckCluster, skip("not checked: pass --kubeconfig or --context for the downstream cluster"))
 		return
 	}
 	namespace := cmp.Or(o.AgentNamespace, b.SystemNamespace, o.SystemNamespace)
 	l.hide(secretsOf(o.Other)...)
 	c, err := newCaller(o.Other, o.StepLimit)
 	if err != nil {
-		l.record(CheckCluster, failure("the kubeconfig of the cluster cannot be used: "+err.Error(), "Give one that kubectl can use."))
+		l.record(CheckCluster, failure("the kubeconfig of the cluster cannot be used: "+err.Error(), "Use a kubeconfig that works with kubectl."))
 		return
 	}
 	defer c.close()
@@ -69,9 +69,9 @@ func decideClusterAnswer(t trip) finding {
 		return decideAnswer(t, clusterWords)
 	}
 	if isTimeout(t.err) {
-		return failure("the cluster gave no answer", "Give a kubeconfig with which kubectl get nodes works from here.")
+		return failure("the cluster did not respond", "Use a kubeconfig with which kubectl get nodes works from here.")
 	}
-	return failure("the cluster cannot be asked: "+word(netText(t.err)), "Give a kubeconfig with which kubectl get nodes works from here.")
+	return failure("cannot query the cluster: "+word(netText(t.err)), "Use a kubeconfig with which kubectl get nodes works from here.")
 }
 
 // systemUID is the UID of the cluster's namespace kube-system, empty where it is not told.
@@ -97,13 +97,13 @@ func (c *caller) namespace(ctx context.Context, name string) (*corev1.Namespace,
 func decideNamespace(name string, ns *corev1.Namespace, err error) finding {
 	switch {
 	case apierrors.IsNotFound(err):
-		return fine("namespace " + word(name) + " does not exist; helm makes it with --create-namespace")
+		return fine("namespace " + word(name) + " does not exist; helm creates it with --create-namespace")
 	case apierrors.IsForbidden(err):
-		return skip("the account may not read namespace " + word(name))
+		return skip("no permission to read namespace " + word(name))
 	case err != nil:
-		return doubt("namespace "+word(name)+" could not be read: "+word(timedOut(err).Error()), "Look at it with kubectl get namespace.")
+		return doubt("namespace "+word(name)+" could not be read: "+word(timedOut(err).Error()), "Check it with kubectl get namespace.")
 	case ns.DeletionTimestamp != nil:
-		return failure("namespace "+word(name)+" is being deleted", "Wait until it is gone, or look at what keeps it.")
+		return failure("namespace "+word(name)+" is being deleted", "Wait for the deletion to finish, or check its finalizers.")
 	}
 	return fine("namespace " + word(name) + " exists")
 }

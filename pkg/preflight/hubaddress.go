@@ -46,7 +46,7 @@ func settingsOfHub(ctx context.Context, o Options) hubSettings {
 	defer cancel()
 	cm, err := c.clients.CoreV1().ConfigMaps(o.SystemNamespace).Get(ctx, names.ControllerConfigMap, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
-		s.err = fmt.Errorf("there is no ConfigMap %s/%s: it is no hub, or the hub is in another namespace", o.SystemNamespace, names.ControllerConfigMap)
+		s.err = fmt.Errorf("there is no ConfigMap %s/%s: this cluster is not a hub, or the hub is in another namespace", o.SystemNamespace, names.ControllerConfigMap)
 		return s
 	}
 	if err != nil {
@@ -102,19 +102,19 @@ func (c *caller) lacksCluster(ctx context.Context, mark registration.AgentOwner)
 // Secret, or else by the hub's configuration, each for itself.
 func decideHubAddress(in Input, hub hubSettings) finding {
 	const keys = "Set apiServerURL (and apiServerCA) of the hub's chart fleet, or the keys apiServerURL and apiServerCA in the kubeconfig Secret."
-	const giveHub = "give --kubeconfig of the hub to have that looked at (KUBECONFIG is not taken for it), and its agentTLSMode with it"
+	const giveHub = "pass the hub's --kubeconfig to check this and its agentTLSMode (KUBECONFIG is not used)"
 	own := strings.TrimSpace(in.ServerURL)
 	switch {
 	case hub.err != nil:
-		return failure("the hub's configuration could not be read: "+word(hub.err.Error()), "Give the kubeconfig and the namespace of the hub's controller, or leave the hub out.")
+		return failure("the hub's configuration could not be read: "+word(hub.err.Error()), "Pass the kubeconfig and namespace of the hub's controller, or omit them to skip this check.")
 	case hub.asked && hub.mode != config.TLSStrict && hub.mode != config.TLSSystemStore:
-		return failure(fmt.Sprintf("agentTLSMode %q of the hub's configuration is none of %q and %q", word(hub.mode), config.TLSStrict, config.TLSSystemStore), "Correct agentTLSMode of the hub's chart fleet.")
+		return failure(fmt.Sprintf("agentTLSMode %q in the hub's configuration must be %q or %q", word(hub.mode), config.TLSStrict, config.TLSSystemStore), "Correct agentTLSMode of the hub's chart fleet.")
 	case own == "" && !hub.asked && in.FromSecret:
 		return skip("the Secret has no key apiServerURL, which is needed only if the hub's configuration has no apiServerURL; " + giveHub)
 	case own == "" && !hub.asked:
 		return skip("agents need it from the hub's configuration (apiServerURL), or from key apiServerURL of the kubeconfig Secret; " + giveHub)
 	case own == "" && hub.url == "":
-		return failure("no address of the hub is known for agents: its configuration has no apiServerURL, so key apiServerURL of the kubeconfig Secret is required", keys)
+		return failure("agents have no address for the hub: its configuration has no apiServerURL, so key apiServerURL of the kubeconfig Secret is required", keys)
 	}
 	address, from, ca := hub.url, "the hub's configuration", hub.ca
 	if own != "" {
@@ -129,9 +129,9 @@ func decideHubAddress(in Input, hub hubSettings) finding {
 	known := hub.asked || len(ca) > 0
 	switch {
 	case len(ca) > 0 && len(parsePEM(ca)) == 0:
-		return failure("apiServerCA holds no certificate", "Put the hub's CA as PEM into apiServerCA.")
+		return failure("apiServerCA contains no certificate", "Put the hub's CA as PEM into apiServerCA.")
 	case known && len(ca) == 0 && hub.mode == clientconfig.TLSStrict:
-		return failure("agents are to trust the given CA alone (agentTLSMode strict), and no apiServerCA is given", "Set apiServerCA, or agentTLSMode system-store.")
+		return failure("agentTLSMode strict trusts only the configured CA, but apiServerCA is not set", "Set apiServerCA, or agentTLSMode system-store.")
 	}
 	text := fmt.Sprintf("agents reach the hub at %s, from %s", shownAddress(address), from)
 	if own == "" {

@@ -24,32 +24,32 @@ func decideIdentity(user string, err error, kind credentialKind, words wording) 
 	another := words.renew
 	switch {
 	case err == nil && user == anonymous && kind == byNothing:
-		return failure("there is no credential: the server takes the account for "+anonymous, another)
+		return failure("there is no credential: authenticated as "+anonymous, another)
 	case err == nil && user == anonymous:
-		return failure(fmt.Sprintf("the %s does not arrive: the server takes the account for %s", kind, anonymous),
-			"Look whether something between ends the TLS connection or drops the header Authorization, or use a token in place of a client certificate.")
+		return failure(fmt.Sprintf("the %s did not reach the server: authenticated as %s", kind, anonymous),
+			"Check whether a proxy terminates TLS or drops the Authorization header, or use a token instead of a client certificate.")
 	case err == nil:
-		return fine("the server takes the account for " + word(user))
+		return fine("authenticated as " + word(user))
 	case apierrors.IsUnauthorized(err):
 		return refusedCredential(kind, another)
 	case apierrors.IsForbidden(err):
-		return doubt("the server knows the credential, but does not let it ask who it is", "Let the group system:authenticated have ClusterRole system:basic-user, as Kubernetes does.")
+		return doubt("the server accepts the credential but forbids SelfSubjectReview", "Bind ClusterRole system:basic-user to the group system:authenticated, which is the Kubernetes default.")
 	case apierrors.IsNotFound(err) || apierrors.IsMethodNotSupported(err):
-		return skip("the server is too old to be asked (SelfSubjectReview of authentication.k8s.io/v1)")
+		return skip("the server is too old to support SelfSubjectReview (authentication.k8s.io/v1)")
 	}
-	return failure("the server did not say who the account is: "+word(timedOut(err).Error()), "Look at the health of the API server, and at what stands between.")
+	return failure("cannot determine the authenticated user: "+word(timedOut(err).Error()), "Check the health of the API server and any proxy or load balancer in front of it.")
 }
 
 func refusedCredential(kind credentialKind, another string) finding {
 	switch kind {
 	case byToken:
-		return failure("the server refuses the token (401): it has ended, its account is gone, or another cluster made it", another)
+		return failure("the server refuses the token (401): it has expired, its ServiceAccount was deleted, or another cluster issued it", another)
 	case byCertificate:
-		return failure("the server refuses the client certificate (401): another authority issued it, or it has ended", another)
+		return failure("the server refuses the client certificate (401): another CA issued it, or it has expired", another)
 	case byPlugin:
 		return failure("the server refuses the credential of the plugin (401)", another)
 	case byPassword:
-		return failure("the server refuses user name and password (401), as all present API servers do", another)
+		return failure("the server refuses user name and password (401): Kubernetes no longer supports basic authentication", another)
 	}
-	return failure("the server asks for a credential (401), and there is none", another)
+	return failure("the server requires a credential (401), and there is none", another)
 }

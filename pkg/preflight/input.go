@@ -45,7 +45,7 @@ type Input struct {
 // Recognize tells by its content what a document is. An error says what else to give.
 func Recognize(document []byte) (Input, error) {
 	if len(document) > MaxInput {
-		return Input{}, fmt.Errorf("it has more than the %d bytes that are read", MaxInput)
+		return Input{}, fmt.Errorf("it exceeds the limit of %d bytes", MaxInput)
 	}
 	if len(bytes.TrimSpace(document)) == 0 {
 		return Input{}, errors.New("it is empty")
@@ -55,7 +55,7 @@ func Recognize(document []byte) (Input, error) {
 		return Input{}, fmt.Errorf("it is %w", err)
 	} else if err != nil || fields == nil {
 		// The parser's own words may repeat a piece of a token.
-		return Input{}, errors.New("it is no YAML or JSON mapping")
+		return Input{}, errors.New("it is not a YAML or JSON mapping")
 	}
 	if fields["kind"] == "Secret" {
 		return fromSecret(fields)
@@ -99,7 +99,7 @@ func fromSecret(fields map[string]any) (Input, error) {
 		text, _ := value.(string)
 		raw, err := base64.StdEncoding.DecodeString(text)
 		if err != nil {
-			return Input{}, fmt.Errorf("it is a Secret whose key %q is no base64", word(key))
+			return Input{}, fmt.Errorf("it is a Secret whose key %q is not valid base64", word(key))
 		}
 		data[key] = raw
 	}
@@ -133,7 +133,7 @@ func fromBootstrapSecret(data map[string][]byte) (Input, error) {
 	}
 	document, err := yaml.Marshal(values)
 	if err != nil {
-		return Input{}, errors.New("it is a Secret with values that are no text")
+		return Input{}, errors.New("it is a Secret with values that are not strings")
 	}
 	return Input{Kind: KindValues, Document: document, FromSecret: true}, nil
 }

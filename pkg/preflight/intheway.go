@@ -76,10 +76,10 @@ func ofTheRelease(object metav1.Object, namespace string) bool {
 func decideInTheWay(found []string, err error) finding {
 	switch {
 	case err != nil:
-		return doubt("it could not be looked for what is in the way of the chart: "+word(timedOut(err).Error()), "Try again.")
+		return doubt("cannot check for objects that conflict with the chart: "+word(timedOut(err).Error()), "Try again.")
 	case len(found) > 0:
-		return failure("helm install would fail, since Helm did not make what is there: "+strings.Join(found, ", ")+"; a hub's import leaves such objects",
-			"Remove these objects first, as docs/operations.md says (The agent on the cluster). Keep Secret "+names.AgentIdentitySecret+" if the cluster is to keep its key.")
+		return failure("helm install would fail because these objects are not managed by Helm: "+strings.Join(found, ", ")+"; a hub's import leaves such objects",
+			"Remove these objects first, as described in docs/operations.md (The agent on the cluster). Keep Secret "+names.AgentIdentitySecret+" to preserve the cluster's identity key.")
 	}
-	return fine("nothing is in the way of the chart")
+	return fine("no objects conflict with the chart")
 }

@@ -91,7 +91,7 @@ func inputText(in Input, w *way) string {
 
 func (w *way) decideCA(o Options) finding {
 	if w.mode == clientconfig.TLSStrict && len(w.ca) == 0 {
-		return failure("agentTLSMode strict trusts the given CA alone, and none is given",
+		return failure("agentTLSMode strict trusts only the configured CA, but none is set",
 			"Put the CA of the API server into "+w.words.ca+", or use agentTLSMode system-store.")
 	}
 	return decideCA(w.ca, w.mode, w.words, o.Now())
@@ -115,7 +115,7 @@ func kindOfCredential(cfg *rest.Config) credentialKind {
 func proxyOfKubeconfig(cfg *rest.Config) proxyChoice {
 	choose, reason := cfg.Proxy, "proxy-url of the kubeconfig"
 	if choose == nil {
-		choose, reason = http.ProxyFromEnvironment, "HTTPS_PROXY of this machine's environment; the hub goes by its own"
+		choose, reason = http.ProxyFromEnvironment, "HTTPS_PROXY of this machine's environment; the hub uses its own"
 	}
 	target, err := url.Parse(cfg.Host)
 	if err != nil {
@@ -124,9 +124,9 @@ func proxyOfKubeconfig(cfg *rest.Config) proxyChoice {
 	chosen, err := choose(&http.Request{URL: target, Header: http.Header{}})
 	switch {
 	case err != nil:
-		return proxyChoice{trouble: "HTTPS_PROXY of this machine's environment is no URL of a proxy", remedy: "Write it as http://proxy.example.com:3128."}
+		return proxyChoice{trouble: "HTTPS_PROXY of this machine's environment is not a valid proxy URL", remedy: "Write it as http://proxy.example.com:3128."}
 	case chosen == nil:
-		return proxyChoice{reason: "the kubeconfig names none, and neither does this machine's environment for this address"}
+		return proxyChoice{reason: "neither the kubeconfig nor this machine's environment sets a proxy for this address"}
 	}
 	return proxyChoice{url: chosen, reason: reason}
 }

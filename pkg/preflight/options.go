@@ -57,7 +57,7 @@ func Run(ctx context.Context, document []byte, o Options) Report {
 	case err != nil:
 		l := newLedger("")
 		l.record(CheckInput, failure("this is neither a kubeconfig nor the values of a token: "+err.Error(),
-			"Give the kubeconfig that is to go into the kubeconfig Secret, or the values.yaml of a ClusterRegistrationToken, or the Secret that holds one of them."))
+			"Pass the downstream cluster's kubeconfig, the values.yaml of a ClusterRegistrationToken, or a Secret that contains either."))
 		return l.report
 	case input.Kind == KindKubeconfig:
 		return checkKubeconfig(ctx, input, o)

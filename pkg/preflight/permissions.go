@@ -146,20 +146,20 @@ type allowed struct {
 
 // decideInstaller judges an account that is to put an agent onto a cluster.
 func decideInstaller(a allowed, who, what string) finding {
-	remedy := "Bind ClusterRole cluster-admin to the account of " + who + "; less is not enough to give the agent its own rights."
+	remedy := "Bind ClusterRole cluster-admin to the user of " + who + "; this is required to grant the agent its permissions."
 	switch {
 	case a.err != nil:
 		return askedInVain(a.err)
 	case a.all:
-		return fine("it may do everything on the cluster")
+		return fine("has cluster-admin permissions")
 	case !a.gives && len(a.refused) == 0:
-		return failure("it may "+what+", but not give the agent all rights (escalate and bind on clusterroles."+rbac+")", remedy)
+		return failure("has permission to "+what+", but not to grant the agent full permissions (escalate and bind on clusterroles."+rbac+")", remedy)
 	case !a.gives:
-		return failure("it has not all rights, which it would have to give the agent; it lacks: "+missing(a.refused), remedy)
+		return failure("cannot grant the agent full permissions; missing permissions: "+missing(a.refused), remedy)
 	case len(a.refused) > 0:
-		return failure("it lacks: "+missing(a.refused), remedy)
+		return failure("missing permissions: "+missing(a.refused), remedy)
 	}
-	return fine("it may " + what)
+	return fine("has permission to " + what)
 }
 
 // decideRegistrar judges the account of a registration token.
@@ -169,15 +169,15 @@ func decideRegistrar(a allowed, workspace string) finding {
 	case a.err != nil:
 		return askedInVain(a.err)
 	case slices.ContainsFunc(a.refused, func(n need) bool { return n.verb == "create" }):
-		return failure(fmt.Sprintf("the token may not ask for a registration in workspace %s; it lacks: %s", word(workspace), missing(a.refused)), again)
+		return failure(fmt.Sprintf("the token cannot request registration in workspace %s; missing permissions: %s", word(workspace), missing(a.refused)), again)
 	case len(a.refused) > 0:
-		return doubt("it may ask for a registration; it lacks: "+missing(a.refused), again)
+		return doubt("can request registration; missing permissions: "+missing(a.refused), again)
 	}
-	return fine("it may ask for a registration in workspace " + word(workspace))
+	return fine("can request registration in workspace " + word(workspace))
 }
 
 func askedInVain(err error) finding {
-	return doubt("the server does not say what the account may do: "+word(err.Error()), "Look with kubectl auth can-i what the account may do.")
+	return doubt("cannot check permissions: "+word(err.Error()), "Check the permissions with kubectl auth can-i.")
 }
 
 // agentNamespace is where an agent runs unless somebody says otherwise.

@@ -83,7 +83,7 @@ func (l *ledger) after(name string, needs []string, check func() finding) {
 	for _, need := range needs {
 		if cause := l.causes[need]; cause != "" {
 			l.causes[name] = cause
-			l.record(name, skip("not looked at, because check "+cause+" failed"))
+			l.record(name, skip("skipped because check "+cause+" failed"))
 			return
 		}
 	}

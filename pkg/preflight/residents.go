@@ -97,7 +97,7 @@ func (c *caller) resident(ctx context.Context, namespace string, deployment *app
 		return r, err
 	}
 	if credential != nil {
-		r.reportsTo = "a hub that its credential does not tell"
+		r.reportsTo = "an unknown hub (no address in its credential)"
 		if cfg, err := clientconfig.ParseKubeconfig(credential.Data[registration.KeyKubeconfig]); err == nil {
 			r.reportsTo = cfg.Host
 		}
@@ -108,7 +108,7 @@ func (c *caller) resident(ctx context.Context, namespace string, deployment *app
 		return r, err
 	}
 	if bootstrap != nil {
-		r.joins = "a hub that its bootstrap secret does not tell"
+		r.joins = "an unknown hub (no address in its bootstrap Secret)"
 		if b, err := registration.ParseBootstrap(bootstrap.Data); err == nil {
 			r.joins = b.APIServerURL
 		}

@@ -86,15 +86,15 @@ func (c *caller) restrictedInstaller(ctx context.Context, namespace string, need
 
 // decideRestrictedInstaller judges an account that is to install an agent with agent.rules.
 func decideRestrictedInstaller(a allowed, who string) finding {
-	const restricted = "; the agent is restricted to agent.rules, and gets no more"
+	const restricted = "; the agent is restricted to agent.rules"
 	switch {
 	case a.err != nil:
 		return askedInVain(a.err)
 	case a.all:
-		return fine("it may do everything on the cluster" + restricted)
+		return fine("has cluster-admin permissions" + restricted)
 	case len(a.refused) > 0:
-		return failure("it lacks, to install the chart fleet-agent and to give the agent its agent.rules: "+missing(a.refused),
-			"Bind a role with these rights to the account of "+who+", or one with escalate and bind on roles and clusterroles for those of the agent"+restricted+".")
+		return failure("missing permissions to install the chart fleet-agent and grant its agent.rules: "+missing(a.refused),
+			"Bind a role with these permissions to the user of "+who+", or one with escalate and bind on roles and clusterroles for those of the agent"+restricted+".")
 	}
-	return fine("it may install the chart fleet-agent" + restricted)
+	return fine("has permission to install the chart fleet-agent" + restricted)
 }

@@ -32,7 +32,7 @@ const (
 )
 
 // errNoAnswer ends a step that takes too long.
-var errNoAnswer = errors.New("no answer in time")
+var errNoAnswer = errors.New("timed out")
 
 // trip is what was seen of one request.
 type trip struct {

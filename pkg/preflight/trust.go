@@ -38,11 +38,11 @@ func servedBy(state *tls.ConnectionState, err error) []*x509.Certificate {
 func trustText(ca []byte, mode string) string {
 	switch {
 	case mode == clientconfig.TLSStrict:
-		return "the given CA, which agentTLSMode strict trusts alone,"
+		return "the configured CA (agentTLSMode strict)"
 	case len(ca) == 0:
-		return "the system's roots, no CA being given,"
+		return "the system roots (no CA is configured)"
 	}
-	return "the given CA and the system's roots"
+	return "the configured CA or the system roots"
 }
 
 // decideTLS judges a handshake. err is nil where it was completed, which is proof that the certificate is trusted. Of one
@@ -52,14 +52,14 @@ func decideTLS(s served, err error, words wording, now time.Time) finding {
 		return decideHandshake(err, words)
 	}
 	if len(s.certs) == 0 {
-		return failure("the server showed no certificate", "Give the address of an API server in "+words.address+".")
+		return failure("the server presented no certificate", "Set the address of an API server in "+words.address+".")
 	}
 	leaf := s.certs[0]
-	shown := fmt.Sprintf("served: %s, for %s, until %s", describe(leaf), namesOf(leaf), day(leaf.NotAfter))
+	shown := fmt.Sprintf("served: %s, for %s, valid until %s", describe(leaf), namesOf(leaf), day(leaf.NotAfter))
 	if err == nil {
 		if endsSoon(leaf.NotBefore, leaf.NotAfter, now) {
-			return doubt(fmt.Sprintf("the certificate is trusted, and ends in %s; %s", left(leaf.NotAfter, now), shown),
-				"Renew the certificate of the API server before it ends.")
+			return doubt(fmt.Sprintf("the certificate is trusted, but expires in %s; %s", left(leaf.NotAfter, now), shown),
+				"Renew the certificate of the API server before it expires.")
 		}
 		return fine("the certificate is trusted; " + shown)
 	}
@@ -86,12 +86,12 @@ func (s served) problems(words wording, now time.Time) (problems, remedies []str
 	leaf := s.certs[0]
 	switch {
 	case now.After(leaf.NotAfter):
-		add(fmt.Sprintf("the certificate ended at %s, by this machine's clock", day(leaf.NotAfter)), "Renew the certificate of the API server.")
+		add(fmt.Sprintf("the certificate expired at %s, by this machine's clock", day(leaf.NotAfter)), "Renew the certificate of the API server.")
 	case now.Before(leaf.NotBefore):
-		add(fmt.Sprintf("the certificate begins at %s, and this machine's clock says %s", day(leaf.NotBefore), day(now)), "Set the clock of this machine or of the API server.")
+		add(fmt.Sprintf("the certificate is not valid before %s, and this machine's time is %s", day(leaf.NotBefore), day(now)), "Set the clock of this machine or of the API server.")
 	}
 	if leaf.VerifyHostname(s.name) != nil {
-		add(fmt.Sprintf("the certificate is not for %s", word(s.name)), "Put an address that the certificate names into "+words.address+".")
+		add(fmt.Sprintf("the certificate is not valid for %s", word(s.name)), "Put an address that the certificate names into "+words.address+".")
 	}
 	inner := x509.NewCertPool()
 	for _, cert := range s.certs[1:min(len(s.certs), maxCertificates)] {
@@ -104,11 +104,11 @@ func (s served) problems(words wording, now time.Time) (problems, remedies []str
 	switch {
 	case errors.As(err, &unknown):
 		add("the certificate is not trusted: nothing in "+s.trust+" issued it",
-			"Put the CA that issued it into "+words.ca+", once you have compared its SHA-256 with someone who runs the server.")
+			"Put the CA that issued it into "+words.ca+", after verifying its SHA-256 fingerprint with the server's administrator.")
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
-		add("a CA of its chain has ended or has not begun", "Put the CA that the server uses today into "+words.ca+".")
+		add("a CA in its chain has expired or is not yet valid", "Put the server's current CA into "+words.ca+".")
 	case err != nil:
-		add(word(err.Error()), "Have the API server serve another certificate.")
+		add(word(err.Error()), "Replace the API server's certificate.")
 	}
 	return problems, remedies
 }
@@ -127,7 +127,7 @@ func within(cert *x509.Certificate, now time.Time) time.Time {
 func (s served) chain() string {
 	var shown strings.Builder
 	for _, cert := range s.certs[1:min(len(s.certs), 4)] {
-		fmt.Fprintf(&shown, "; with it: %s", describe(cert))
+		fmt.Fprintf(&shown, "; chain: %s", describe(cert))
 	}
 	return shown.String()
 }
@@ -137,9 +137,9 @@ func decideHandshake(err error, words wording) finding {
 	var plain tls.RecordHeaderError
 	switch {
 	case errors.As(err, &plain):
-		return failure("the server does not speak TLS at this port", "Give the address and port of the API server in "+words.address+".")
+		return failure("the server does not use TLS on this port", "Set the address and port of the API server in "+words.address+".")
 	case isTimeout(err):
-		return failure("the server took the connection and then said nothing", "Look at what stands between: a firewall, a load balancer without a backend, or a port of something else than an API server.")
+		return failure("the server accepted the connection but did not respond", "Check for a firewall, a load balancer without a backend, or a wrong port.")
 	}
-	return failure("no TLS connection: "+word(err.Error()), "Give the address and port of the API server in "+words.address+", and look at what stands between.")
+	return failure("TLS handshake failed: "+word(err.Error()), "Set the address and port of the API server in "+words.address+", and check any proxy or load balancer in front of it.")
 }

@@ -73,18 +73,18 @@ func (w *way) readValues(l *ledger, in Input, o Options) (registration.Bootstrap
 }
 
 func decideValues(b registration.Bootstrap, err, moreErr error, more agentValues) finding {
-	const again = "Take the values anew on the hub: fleet token values NAME > values.yaml (fleet token list has the names); what is empty there is missing in the hub's chart fleet (apiServerURL)."
+	const again = "Fetch the values again on the hub: fleet token values NAME > values.yaml (see fleet token list). If apiServerURL is empty there, set it in the hub's fleet chart."
 	modes := []string{"", clientconfig.TLSStrict, clientconfig.TLSSystemStore}
 	switch {
 	case err != nil && more.ExistingSecret != "" && b.Token == "":
 		return failure("the token is in Secret "+word(more.ExistingSecret)+" on the cluster (value existingSecret), not in these values",
-			"Give the document that this Secret was made from, or the Secret itself.")
+			"Pass that Secret, or the values file it was created from.")
 	case err != nil:
 		return failure(err.Error(), again)
 	case moreErr != nil:
 		return failure(moreErr.Error(), "Correct the value, as values.yaml of the chart fleet-agent describes it.")
 	case !slices.Contains(modes, more.AgentTLSMode):
-		return failure(fmt.Sprintf("value agentTLSMode is %q, none of %q and %q", word(more.AgentTLSMode), clientconfig.TLSStrict, clientconfig.TLSSystemStore), "Set it to one of these.")
+		return failure(fmt.Sprintf("value agentTLSMode is %q: it must be %q or %q", word(more.AgentTLSMode), clientconfig.TLSStrict, clientconfig.TLSSystemStore), "Set it to one of these.")
 	}
 	return fine(fmt.Sprintf("values of token %s for workspace %s", word(b.TokenName), word(b.ClusterNamespace)))
 }
@@ -99,7 +99,7 @@ func (c *caller) kinds(ctx context.Context) ([]string, error) {
 	}
 	var list metav1.APIResourceList
 	if err := json.Unmarshal(raw, &list); err != nil {
-		return nil, fmt.Errorf("the list of kinds cannot be read")
+		return nil, fmt.Errorf("invalid API discovery response")
 	}
 	var names []string
 	for _, r := range list.APIResources {
@@ -110,14 +110,14 @@ func (c *caller) kinds(ctx context.Context) ([]string, error) {
 
 // decideHub says whether the server is a hub.
 func decideHub(kinds []string, err error) finding {
-	remedy := "Give the address of a hub, or install the charts fleet-crd and fleet there."
+	remedy := "Use the address of a hub, or install the charts fleet-crd and fleet there."
 	switch {
 	case apierrors.IsForbidden(err):
-		return skip("the account may not ask which kinds the server has")
+		return skip("no permission for API discovery")
 	case err == nil && slices.Contains(kinds, "clusterregistrations"):
-		return fine("the server has the kinds of " + fleet.SchemeGroupVersion.String())
+		return fine("the server has the CRDs of " + fleet.SchemeGroupVersion.String())
 	case err == nil || apierrors.IsNotFound(err):
-		return failure("the server is no hub: it does not have the kind ClusterRegistration of "+fleet.SchemeGroupVersion.String(), remedy)
+		return failure("the server is not a hub: it lacks the ClusterRegistration CRD of "+fleet.SchemeGroupVersion.String(), remedy)
 	}
-	return failure("the server did not say which kinds it has: "+word(timedOut(err).Error()), "Look at the health of the API server, and at what stands between.")
+	return failure("API discovery failed: "+word(timedOut(err).Error()), "Check the health of the API server and any proxy or load balancer in front of it.")
 }

@@ -18,7 +18,7 @@ const (
 func decideVersion(body []byte) finding {
 	info, ok := versionIn(body)
 	if !ok {
-		return skip("the server did not say its version")
+		return skip("the server did not report its version")
 	}
 	shown := info.GitVersion
 	if shown == "" {
@@ -33,7 +33,7 @@ func decideVersion(body []byte) finding {
 	case minor < oldestMinor:
 		return failure(fmt.Sprintf("%s, older than 1.%d", shown, oldestMinor), upgrade)
 	case minor > testedTo:
-		return doubt(fmt.Sprintf("%s, newer than what was tested (1.%d to 1.%d)", shown, testedFrom, testedTo), "Look whether a newer version of Fleet knows it.")
+		return doubt(fmt.Sprintf("%s, newer than what was tested (1.%d to 1.%d)", shown, testedFrom, testedTo), "Check whether a newer version of Fleet supports it.")
 	}
 	return fine(shown)
 }

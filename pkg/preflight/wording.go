@@ -13,7 +13,7 @@ var kubeconfigWords = wording{
 	proxy:      "proxy-url of the kubeconfig (or HTTPS_PROXY and NO_PROXY where the hub runs)",
 	proxyUser:  "the hub",
 	credential: "the kubeconfig",
-	renew:      "Put a credential that this API server knows into the kubeconfig.",
+	renew:      "Put a credential that this API server accepts into the kubeconfig.",
 }
 
 var valuesWords = wording{
@@ -22,5 +22,5 @@ var valuesWords = wording{
 	proxy:      "the values proxy and noProxy of the chart fleet-agent",
 	proxyUser:  "the agent (value extraEnv)",
 	credential: "the values",
-	renew:      "On the hub make a token (fleet token create NAME --wait) and take its values (fleet token values NAME > values.yaml).",
+	renew:      "On the hub, create a token (fleet token create NAME --wait) and fetch its values (fleet token values NAME > values.yaml).",
 }

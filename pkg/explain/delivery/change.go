@@ -69,7 +69,7 @@ func (l Look) Changes() []DeploymentChange {
 		list = slices.DeleteFunc(list, func(c DeploymentChange) bool { return c.Namespace == "" || l.facts.at(c.Namespace) == nil })
 		for i := range list {
 			list[i] = DeploymentChange{Action: Keep, Workspace: list[i].Workspace, Cluster: list[i].Cluster, Namespace: list[i].Namespace,
-				Reason: "nothing changes until the bundle is mended"}
+				Reason: "nothing changes until the bundle is fixed"}
 		}
 	}
 	slices.SortStableFunc(list, func(a, b DeploymentChange) int { return order(a.Action) - order(b.Action) })
@@ -80,7 +80,7 @@ func (l Look) Changes() []DeploymentChange {
 func removalReason(r target.Removal) string {
 	reason := r.Reason
 	for _, group := range r.AbsentGroups {
-		reason += fmt.Sprintf("; if there is a ClusterGroup %s after all, it stays", group)
+		reason += fmt.Sprintf("; it is kept if ClusterGroup %s does exist", group)
 	}
 	return reason
 }

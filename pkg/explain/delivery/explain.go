@@ -116,15 +116,15 @@ func waitOf(bundle *fleet.Bundle, cluster *fleet.Cluster, step target.Step) stri
 func (l Look) waitsFor(c Cluster, bd *fleet.BundleDeployment) string {
 	silent := ""
 	if c.Silent {
-		silent = "its agent, which is silent: see `fleet cluster explain`"
+		silent = "its agent, which is offline: see `fleet cluster explain`"
 	}
 	switch {
 	case l.Problem != nil:
 		return "the bundle: " + l.Problem.Error()
 	case c.Step == StepNone || c.Step == StepEarlier || c.Step == StepStaged:
-		return "the hub, which looks at the bundle next"
+		return "the hub to reconcile the bundle"
 	case bd.Spec.WaitingForValues:
-		return fmt.Sprintf("the values of the version that runs, whose Secret %s/%s is missing or changed; the next version that is released ends it", bd.Namespace, bd.Name)
+		return fmt.Sprintf("the deployed version's values: Secret %s/%s is missing or modified; rolling out a new version resolves this", bd.Namespace, bd.Name)
 	case bd.Spec.OffSchedule:
 		return "the cluster's schedule"
 	case silent != "":
@@ -132,9 +132,9 @@ func (l Look) waitsFor(c Cluster, bd *fleet.BundleDeployment) string {
 	case len(bd.Spec.DependsOn) > 0 && strings.HasPrefix(c.LastError, dependsMark):
 		return c.LastError
 	case c.State == fleet.WaitApplied:
-		return cmp.Or(summary.MessageFor(bd, c.Version), "its agent, which takes the version up")
+		return cmp.Or(summary.MessageFor(bd, c.Version), "its agent to apply the new version")
 	case c.Reason == fleet.BundleDeploymentReasonQuarantined:
-		return "the end of its quarantine, or a change of the bundle"
+		return "its quarantine to expire, or a change to the bundle"
 	case c.Reason == fleet.BundleDeploymentReasonRetrying:
 		return "the next attempt: the agent retries with backoff"
 	case c.State == fleet.ErrApplied, c.LastError != "":
@@ -144,7 +144,7 @@ func (l Look) waitsFor(c Cluster, bd *fleet.BundleDeployment) string {
 	case c.State == fleet.NotReady:
 		return "resources that are not ready yet"
 	case c.State == fleet.Modified:
-		return "somebody who takes back what was changed on the cluster, or correctDrift"
+		return "the drift to be reverted, manually or by correctDrift"
 	}
 	return ""
 }

@@ -103,7 +103,7 @@ func (f Facts) place(cluster *fleet.Cluster) place {
 	if f.Namespaces != nil {
 		switch ns := f.Namespaces[namespace]; {
 		case ns == nil || !registration.IsPlaceOf(ns, cluster):
-			return place{blocked: fmt.Sprintf("namespace %s, which the cluster's status names, is not there or is not the cluster's", namespace)}
+			return place{blocked: fmt.Sprintf("namespace %s in the Cluster's status does not exist or does not belong to it", namespace)}
 		case ns.DeletionTimestamp != nil:
 			p.blocked = fmt.Sprintf("namespace %s is being deleted", namespace)
 		}
@@ -119,7 +119,7 @@ func (f Facts) place(cluster *fleet.Cluster) place {
 		}
 		p.deployment = bd
 		if bd.DeletionTimestamp != nil {
-			p.blocked = "an earlier deployment is still being removed"
+			p.blocked = "an earlier BundleDeployment is still being deleted"
 		}
 	}
 	if clone, suspected := registration.CloneOf(cluster.Annotations); suspected {

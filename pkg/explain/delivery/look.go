@@ -68,11 +68,11 @@ func checkValues(facts target.Facts) error {
 		return nil
 	}
 	if facts.Values == nil {
-		return fmt.Errorf("spec.valuesHash: there is no Secret %s/%s with the bundle's Helm values, or you may not read it", facts.Bundle.Namespace, facts.Bundle.Name)
+		return fmt.Errorf("spec.valuesHash: there is no Secret %s/%s with the bundle's Helm values, or you lack permission to read it", facts.Bundle.Namespace, facts.Bundle.Name)
 	}
 	hash, err := target.ValuesHash(facts.Values)
 	if err == nil && hash != want {
-		err = fmt.Errorf("spec.valuesHash: the Secret %s/%s has another digest than the bundle names", facts.Bundle.Namespace, facts.Bundle.Name)
+		err = fmt.Errorf("spec.valuesHash does not match Secret %s/%s", facts.Bundle.Namespace, facts.Bundle.Name)
 	}
 	return err
 }

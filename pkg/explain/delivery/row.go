@@ -48,7 +48,7 @@ func RowOf(b *fleet.Bundle) Row {
 	case b.DeletionTimestamp != nil:
 		row.State = "Leaving"
 	case b.Status.ObservedGeneration < b.Generation:
-		row.Message = "the hub has not looked at it since it was changed"
+		row.Message = "the hub has not reconciled the latest change yet"
 		if b.Status.ObservedGeneration == 0 {
 			row.State = "New"
 		}

@@ -1,0 +1,42 @@
+package cli
+
+import (
+	"io"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/urfave/cli/v2"
+)
+
+func TestEveryCommandHasSummaryAndExample(t *testing.T) {
+	checkHelp(t, nil, newApp(io.Discard, io.Discard).Commands)
+}
+
+func checkHelp(t *testing.T, parent []string, commands []*cli.Command) {
+	for _, command := range commands {
+		if command.Hidden {
+			continue
+		}
+		t.Run(command.Name, func(t *testing.T) {
+			assert.Regexp(t, `^[A-Z].{8,68}[^.]$`, command.Usage, "a summary is one short, capitalized phrase")
+
+			path := append(parent, command.Name)
+			code, help, _ := typed(append(path, "--help")...)
+			require.Zero(t, code)
+			_, examples, _ := strings.Cut(help, "Examples:")
+			calls := regexp.MustCompile("fleet "+strings.Join(path, " ")+`\b[^|\n]*`).FindAllString(examples, -1)
+			require.NotEmpty(t, calls, "no example in:\n%s", help)
+
+			if len(command.Subcommands) > 0 {
+				checkHelp(t, path, command.Subcommands)
+				return
+			}
+			for _, flag := range regexp.MustCompile(` --?(\w[\w-]*)`).FindAllStringSubmatch(strings.Join(calls, " "), -1) {
+				assert.NotNil(t, flagNamed(command, flag[1]), "an example uses the unknown flag %s", flag[1])
+			}
+		})
+	}
+}
