@@ -58,7 +58,7 @@ func TestValuesThatNothingActsOnAreMarkedVoid(t *testing.T) {
 		assert.Regexp(t, `[Vv]oid yet`, comment, key)
 	}
 	for key, comment := range comments {
-		if strings.Contains(comment, "Void yet") && isLeaf(comments, key) && !strings.HasPrefix(key, "controller.reconciler") {
+		if strings.Contains(comment, "Not used yet") && isLeaf(comments, key) && !strings.HasPrefix(key, "controller.reconciler") {
 			contractKey := strings.Replace(key, "agent.reconciler.workers.", "agentWorkers.", 1)
 			assert.True(t, void[contractKey] || void[key], "%s is marked void, and docs/contract.md does not say so", key)
 		}

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: fleet-agent
-description: Registers the cluster that it is installed on with a hub, and applies what the hub sends
+description: The Fleet agent, which registers a downstream cluster with a hub and deploys its bundles
 type: application
 version: 0.0.0
 appVersion: dev

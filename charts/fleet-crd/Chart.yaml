@@ -1,6 +1,6 @@
 apiVersion: v2
 name: fleet-crd
-description: The kinds of the API group fleet.cattle.io, which the chart fleet needs
+description: The fleet.cattle.io CRDs required by the fleet chart
 type: application
 version: 0.0.0
 appVersion: dev

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: fleet
-description: Brings Kubernetes clusters under management and keeps them there
+description: The Fleet hub, which registers Kubernetes clusters and deploys bundles to them
 type: application
 version: 0.0.0
 appVersion: dev

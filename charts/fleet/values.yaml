@@ -1,9 +1,8 @@
-# Values of the hub. Durations are Go durations such as 90s, 15m or 2160h, or the integer 0.
-# Unknown values are ignored. "void" marks a value that is accepted so that existing configurations install
-# unchanged, and that does nothing; "void yet" one that is checked and passed on already, and that nothing acts on in this
-# version.
+# Values for the hub. Durations are Go durations such as 90s, 15m or 2160h, or the integer 0. Unknown values are
+# ignored. "Ignored" marks a value that is accepted only for compatibility. "Not used yet" marks one that is validated
+# and passed on, but has no effect in this version.
 
-# Image of the controller. The tag is also the version for which the configuration is meant.
+# Image of the controller. The tag is also recorded as the configuration's version.
 image:
   repository: rancher/fleet
   tag: dev
@@ -15,114 +14,112 @@ agentImage:
   tag: dev
   imagePullPolicy: IfNotPresent
 
-# Address at which agents reach this cluster's API server, such as https://hub.example.com:6443. May be empty at first;
-# a cluster whose own secret names no address then waits until there is one.
+# URL at which agents reach the hub's API server, such as https://hub.example.com:6443. While it is empty, a cluster is
+# imported only if its kubeconfig Secret sets apiServerURL.
 apiServerURL: ""
 
-# CA of that address, as PEM text. Empty where the system's roots know it.
+# PEM-encoded CA certificate for apiServerURL. Leave empty if the system roots trust the server.
 apiServerCA: ""
 
-# strict: agents trust apiServerCA alone. system-store: they trust the system's roots and apiServerCA.
+# With strict, agents trust only apiServerCA. With system-store, they also trust the system roots.
 agentTLSMode: system-store
 
 # How often an agent writes status.agent of its Cluster.
 agentCheckinInterval: 15m
 
-# How often an agent renews its Lease. A cluster that stays silent for three intervals shows as not connected.
+# How often an agent renews its Lease. A cluster is reported as disconnected after three missed heartbeats.
 agentHeartbeatInterval: 60s
 
-# How often an agent looks for Helm releases whose bundle is gone.
+# How often an agent checks for orphaned Helm releases.
 garbageCollectionInterval: 15m
 
-# true drops the labels that an agent brings when it registers.
+# Ignore the labels that an agent sends when it registers.
 ignoreClusterRegistrationLabels: false
 
-# true, false or null. false makes no agent bundles: agents then stay as they were installed. null is true.
+# Manage and upgrade agents through bundles. With false, agents stay as installed. null means true.
 manageAgent: null
 
-# Rendered where other programs look for them (an environment variable, and two keys of the configuration), void
-# otherwise.
+# Ignored by the hub, but rendered for other programs as an environment variable and two configuration keys.
 clusterEnqueueDelay: null
 webhookReceiverURL: ""
 githubURLPrefix: ""
 
-# Proxy for the controller's outgoing requests, and what bypasses it. A URL with a password stands in clear text in the
-# Deployment: set HTTP_PROXY, HTTPS_PROXY and NO_PROXY by extraEnv instead, with a secretKeyRef.
+# Proxy for the controller's outgoing requests, and the hosts that bypass it. A URL with a password appears in plain
+# text in the Deployment: set HTTP_PROXY, HTTPS_PROXY and NO_PROXY through extraEnv instead, with a secretKeyRef.
 proxy: ""
 noProxy: 127.0.0.0/8,10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,.svc,.cluster.local
 
-# CA of an https proxy, as PEM text; the system's roots hold beside it. It says nothing of the servers behind the proxy.
+# PEM-encoded CA certificate of an HTTPS proxy, trusted in addition to the system roots. It does not apply to servers
+# behind the proxy.
 proxyCACert: ""
 
 # Time limit for looking up a branch or tag on a Git server.
 gitClientTimeout: 30s
 
-# The hub registers itself as cluster "local". Not with Rancher, which makes that Cluster itself.
+# Registers the hub itself as cluster "local". Disable this with Rancher, which creates that Cluster.
 bootstrap:
-  # false makes no local cluster, and none of the rights that it takes.
+  # Create the local cluster and the RBAC it needs.
   enabled: true
-  # Workspace of the local cluster. Empty or "-" makes none.
+  # Workspace of the local cluster. Empty or "-" disables the local cluster.
   namespace: fleet-local
-  # Namespace of the local cluster's agent. Empty is the release's own.
+  # Namespace of the local cluster's agent. Defaults to the release namespace.
   agentNamespace: ""
   # true keeps the Cluster, but runs no agent for it.
   localAgentDisabled: false
-  # Labels of the local Cluster, beside name=local.
+  # Labels of the local Cluster, in addition to name=local.
   clusterLabels: {}
-  # A GitRepo that is made in the local workspace: its URL, the secret to read it with, a branch, and comma separated
-  # paths.
+  # A GitRepo to create in the local workspace: its URL, credentials Secret, branch and comma-separated paths.
   repo: ""
   secret: ""
   branch: master
   paths: ""
 
-# Credentials that the hub gives to agents.
+# Credentials that the hub issues to agents.
 agentCredential:
-  # Lifetime for clusters that the hub can import anew, and for those that only their agent can bring back.
+  # Credential lifetimes for imported clusters and for agent-initiated clusters, which the hub cannot import again.
   lifetime: 2160h
   agentInitiatedLifetime: 8760h
-  # When the API server grants less than 30 days to the agent of the second kind. secret: it gets a credential without
-  # an end instead. renewOnly: it gets what was granted.
+  # What to do if the API server limits an agent-initiated cluster's credential to less than 30 days. secret issues a
+  # non-expiring credential instead. renewOnly keeps the short lifetime.
   onShortLifetime: secret
 
 # Registration requests.
 registration:
-  # true grants only to agents that bring a key of their own.
+  # Require agents to present an identity key.
   requireIdentity: false
-  # true gives a new Cluster those labels of its agent that its token lists (spec.allowedLabels), and none where it has no
-  # such list. false: where it has none, all but the reserved ones.
+  # Applies to tokens without spec.allowedLabels. With true, a new Cluster gets none of its agent's labels. With false,
+  # it gets all but the reserved ones.
   strictLabels: false
-  # How long a request that leads to nothing is kept: one that is not granted, or whose credential nobody can fetch.
+  # How long to keep a ClusterRegistration that is not granted, or whose credential can no longer be fetched.
   ttlUngranted: 24h
-  # How many requests that lead to nothing are kept of one token. What comes beyond that goes after a minute.
+  # Maximum number of ungranted ClusterRegistrations per token. Any more are deleted after a minute.
   maxUngranted: 500
-  # How many requests a token grants that does not say it itself (spec.maxUses), 1 to 1000; 0 is no limit. It bounds what
-  # a token that leaked can bring in. Tokens of the hub's own imports are not bounded by it.
+  # Default spec.maxUses for tokens, from 1 to 1000; 0 is unlimited. It limits how many clusters a leaked token can
+  # register. The hub's own import tokens are exempt.
   maxUses: 0
 
-# Policies of the API server that hold agents, and whoever asks for registration, to what is theirs. They are installed
-# where the API server has such policies (Kubernetes 1.30). Without them the hub trusts registration requests less: see
-# docs/registration.md.
+# ValidatingAdmissionPolicies that restrict agents and token holders to their own objects. They are installed on
+# Kubernetes 1.30 or newer. Without them the hub trusts registration requests less: see docs/registration.md.
 admissionPolicies:
   enabled: true
 
-# Shares of the API server's work for heartbeats and for requests for registration, so that neither waits for the rest.
+# API Priority and Fairness settings that reserve capacity for heartbeats and registrations.
 flowControl:
   enabled: true
 
-# How a change for all agents, such as a new version, goes out.
+# Rollout of changes that affect all agents, such as a new version.
 agentUpgrade:
-  # A label selector of the Clusters that come first; null: none do.
+  # Label selector for the canary Clusters, which are upgraded first. null means no canaries.
   canary: null
-  # How many clusters may be upgrading at once: a number or a percentage.
+  # How many clusters may upgrade concurrently: a number or a percentage.
   maxUnavailable: 10%
-  # How long the agents of those that come first are watched before the others follow.
+  # How long to observe the canary agents before upgrading the rest.
   soak: 2m
 
-# What a deleted Cluster leaves on the cluster itself: keep what bundles deployed, or remove it first. A Cluster's
-# spec.onDelete goes before it.
+# What happens to deployed bundles when a Cluster is deleted: keep or remove. A Cluster's spec.onDelete overrides it.
 clusterOnDelete: keep
-# How long a deleted Cluster waits until what is to be removed is; it goes then in any case, and the rest stays.
+# How long to wait for bundles to be uninstalled. The Cluster is then deleted anyway, and remaining bundles stay
+# installed.
 clusterOnDeleteTimeout: 5m
 
 # How many clusters a targeting change may uninstall a bundle from without confirmation: a number or a percentage; null is
@@ -131,10 +128,9 @@ maxRemoved: null
 
 global:
   cattle:
-    # Names of Secrets in the release's namespace, as a list of {name: …}: for the controller's own image, and for
-    # agents that are not told otherwise.
+    # Pull Secrets in the release namespace, as a list of {name: …}. Used for the controller, and by default for agents.
     imagePullSecrets: []
-    # Registry to put before every image.
+    # Registry to prefix every image name with.
     systemDefaultRegistry: ""
 
 # Where pods run. Linux nodes are always selected, and the taint cattle.io/os=linux:NoSchedule always tolerated.
@@ -144,30 +140,30 @@ tolerations: []
 affinity: {}
 priorityClassName: ""
 
-# limits and requests hold for every container; a key named like a container (fleetController, gitjob) replaces them for it,
-# and {} there means none. fleetCleanup, fleetAgentmanagement and helmops are void: we have no such containers.
+# Resource limits and requests for every container. The keys fleetController and gitjob override them for one container;
+# {} there means none. fleetCleanup, fleetAgentmanagement and helmops are ignored: those containers do not exist.
 resources: {}
 
-# Labels and annotations for a Deployment and its pods, by Deployment: fleetController, gitjob. Others are void. The labels
-# that the chart sets itself cannot be changed.
+# Labels and annotations for a Deployment and its pods, by Deployment: fleetController, gitjob. Others are ignored. The
+# labels that the chart sets itself cannot be changed.
 extraLabels:
   fleetController: {}
 extraAnnotations:
   fleetController: {}
 
-# Environment variables for the controller and gitjob, as in a pod. One that the chart sets too replaces the chart's.
+# Extra environment variables for the controller and gitjob, in Pod format. They override the chart's.
 extraEnv: []
 
 # Metrics on port 8080, with Service monitoring-fleet-controller, and on port 8081 with Service monitoring-gitjob.
 metrics:
   enabled: true
 
-# true has the controller say more in its log; debugLevel how much more: 0 to 9.
+# Enable debug logging. debugLevel sets the verbosity, from 0 to 9.
 debug: false
 debugLevel: 0
-# With debug: agents get the same settings.
+# Apply the debug settings to agents too.
 propagateDebugSettingsToAgents: true
-# true leaves out the pods' security contexts: the controller's, and with the two settings above the agents' too.
+# Omit the controller's security contexts. With debug and propagateDebugSettingsToAgents, omit the agents' too.
 disableSecurityContext: false
 
 # Leader election among the controller's replicas.
@@ -177,34 +173,35 @@ leaderElection:
   renewDeadline: 25s
 
 controller:
-  # How many controllers there are, of which one works. 0 where it runs by other means; gitjob then has no Pods either.
+  # Number of controller replicas. Only the leader is active. Use 0 to run the controller yourself; gitjob then has no
+  # Pods either.
   replicas: 1
   registrationTokenTTL:
     # true refuses ClusterRegistrationTokens without a TTL.
     required: false
   reconciler:
-    # How many objects of a kind are worked on at once.
+    # Number of objects of each kind reconciled concurrently.
     workers:
       gitrepo: "50"
       bundle: "50"
       bundledeployment: "50"
       cluster: "50"
       clustergroup: "50"
-      # Void yet.
+      # Not used yet.
       imagescan: "50"
-      # Void yet.
+      # Not used yet.
       schedule: "50"
       content: "50"
 
 # The agents on registered clusters.
 agent:
-  # Less than 1 is 1: without an agent no cluster could register.
+  # Number of agent replicas. Values below 1 are treated as 1.
   replicas: 1
   reconciler:
-    # How many bundles an agent handles at once.
+    # Number of bundles that an agent reconciles concurrently.
     workers:
       bundledeployment: "50"
-      # Void yet: drift is handled by the same workers.
+      # Not used yet: drift is handled by the same workers.
       drift: "50"
   # Leader election among an agent's replicas.
   leaderElection:
@@ -215,13 +212,13 @@ agent:
 gitops:
   # false stops reconciling GitRepos and receiving webhooks. Their Bundles stay.
   enabled: true
-  # Void: GitRepos need no periodic resync.
+  # Ignored: GitRepos need no periodic resync.
   syncPeriod: 2h
 
 helmops:
   # false stops reconciling HelmOps. Their Bundles stay.
   enabled: true
-  # Void: the HelmOp controller runs in the gitjob Deployment.
+  # Ignored: the HelmOp controller runs in the gitjob Deployment.
   replicas: 1
 
 # The Deployment that reads Git and Helm repositories. It exists if gitops or helmops is enabled.
@@ -240,7 +237,7 @@ insecureSkipHostKeyChecks: false
 # known_hosts lines, in addition to those for GitHub, GitLab, Bitbucket and Azure DevOps.
 additionalKnownHosts: []
 
-# Void: there is no such Deployment, Job or container.
+# Ignored: there is no such Deployment, Job or container.
 imagescan:
   enabled: false
 shards: []

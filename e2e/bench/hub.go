@@ -135,7 +135,7 @@ func (h *Hub) Explain() string {
 	if h.controller == nil {
 		return "the controller was not started"
 	}
-	return fmt.Sprintf("the end of the log of %s:\n%s", h.controller.Name, h.controller.Tail(30))
+	return fmt.Sprintf("last log lines of %s:\n%s", h.controller.Name, h.controller.Tail(30))
 }
 
 // Usage is what the processes of the hub, and this one, have used.

@@ -110,7 +110,7 @@ func parseBusy(stat []byte) (float64, error) {
 	line, _, _ := bytes.Cut(stat, []byte("\n"))
 	fields := strings.Fields(string(line))
 	if len(fields) < 9 || fields[0] != "cpu" {
-		return 0, fmt.Errorf("/proc/stat is not understood: %.80q", line)
+		return 0, fmt.Errorf("cannot parse /proc/stat: %.80q", line)
 	}
 	busy := 0.0
 	for _, i := range []int{1, 2, 3, 6, 7, 8} {

@@ -55,7 +55,7 @@ func (r *Record) Read() ([]count.Entry, error) {
 // AwaitStillness waits until the hub has written nothing for a while.
 func (r *Record) AwaitStillness(ctx context.Context, still time.Duration) error {
 	since, seen := time.Now(), ""
-	return stage.AwaitEvery(ctx, BetweenLooks, "the hub to be quiet", func(context.Context) (bool, string, error) {
+	return stage.AwaitEvery(ctx, BetweenLooks, "the hub to be idle", func(context.Context) (bool, string, error) {
 		fresh, err := r.Read()
 		if err != nil {
 			return false, "", err

@@ -34,7 +34,7 @@ func Warning(others float64) string {
 	if others <= QuietMachine {
 		return ""
 	}
-	return fmt.Sprintf("WARNING: other programs kept %.2f cores busy meanwhile, more than %.1f: rates and durations are of no use, requests are not affected much",
+	return fmt.Sprintf("WARNING: other programs kept %.2f cores busy meanwhile, more than %.1f: rates and durations are unreliable, request counts are mostly unaffected",
 		others, QuietMachine)
 }
 

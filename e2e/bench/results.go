@@ -51,7 +51,7 @@ func replaceSection(content, name, text string) (string, error) {
 	}
 	_, after, closed := strings.Cut(rest, end)
 	if !closed {
-		return "", fmt.Errorf("there is %s without %s: put it back, or remove both", begin, end)
+		return "", fmt.Errorf("there is %s without %s: restore it, or remove both", begin, end)
 	}
 	return before + section + after, nil
 }

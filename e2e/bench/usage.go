@@ -48,7 +48,7 @@ func parseUsage(stat, status []byte) (Usage, error) {
 	// The second field is the name, in brackets, and may contain anything; user and system time are the 14th and the 15th.
 	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
 	if len(fields) < 13 {
-		return u, fmt.Errorf("/proc/…/stat is not understood: %.80q", stat)
+		return u, fmt.Errorf("cannot parse /proc/…/stat: %.80q", stat)
 	}
 	for _, field := range fields[11:13] {
 		n, err := strconv.ParseUint(field, 10, 64)

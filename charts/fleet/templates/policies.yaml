@@ -36,13 +36,13 @@ spec:
         variables.token == '' ||
         authorizer.group('fleet.cattle.io').resource('clusterregistrationtokens').namespace(request.namespace).name(variables.token).check('register').allowed()
       messageExpression: >-
-        'label fleet.cattle.io/registration-token names token ' + variables.token + ', which is not the one of ' +
+        'label fleet.cattle.io/registration-token names token ' + variables.token + ', which does not belong to ' +
         request.userInfo.username + ': use the values of that token'
       message: label fleet.cattle.io/registration-token names a token that is not the sender's
       reason: Forbidden
     - expression: variables.requester == '' || variables.requester == request.userInfo.username
-      messageExpression: "'spec.identity.requester is not who sent the request, ' + request.userInfo.username"
-      message: spec.identity.requester is not who sent the request
+      messageExpression: "'spec.identity.requester must match the requesting user, ' + request.userInfo.username"
+      message: spec.identity.requester must match the requesting user
       reason: Forbidden
     - expression: object.metadata.?name.orValue(object.metadata.?generateName.orValue('')).startsWith('request-')
       message: metadata.name must begin with request-
@@ -51,10 +51,10 @@ spec:
         object.metadata.?finalizers.orValue([]).size() == 0 &&
         object.metadata.?ownerReferences.orValue([]).size() == 0 &&
         object.metadata.?annotations.orValue({}).size() == 0
-      message: metadata may have no finalizers, ownerReferences and annotations
+      message: metadata must not have finalizers, ownerReferences or annotations
       reason: Forbidden
     - expression: object.metadata.?labels.orValue({}).all(key, key == 'fleet.cattle.io/registration-token')
-      message: metadata.labels may have fleet.cattle.io/registration-token alone
+      message: metadata.labels may contain only fleet.cattle.io/registration-token
       reason: Forbidden
     - expression: >-
         object.spec.?clientID.orValue('').size() <= 253 &&
@@ -104,7 +104,7 @@ spec:
     - expression: >-
         variables.after.all(key, key == 'agent' || (key in variables.before && variables.after[key] == variables.before[key])) &&
         variables.before.all(key, key in variables.after)
-      message: an agent may write status.agent of its Cluster alone
+      message: an agent may write only status.agent of its Cluster
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -143,7 +143,7 @@ spec:
         object.metadata.?annotations.orValue({}) == oldObject.metadata.?annotations.orValue({}) &&
         object.metadata.?finalizers.orValue([]) == oldObject.metadata.?finalizers.orValue([]) &&
         object.metadata.?ownerReferences.orValue([]) == oldObject.metadata.?ownerReferences.orValue([])
-      message: an agent may renew its Lease, and neither make one nor change its metadata
+      message: an agent may renew its Lease, but not create one or change its metadata
       reason: Forbidden
     - expression: object.?spec.?holderIdentity.orValue('').size() <= 253
       message: spec.holderIdentity is too long
@@ -151,18 +151,18 @@ spec:
     - expression: >-
         (!object.?spec.?renewTime.hasValue() || timestamp(object.spec.renewTime) < timestamp('2200-01-01T00:00:00Z')) &&
         (!object.?spec.?acquireTime.hasValue() || timestamp(object.spec.acquireTime) < timestamp('2200-01-01T00:00:00Z'))
-      message: spec.renewTime or spec.acquireTime is no time at which a Lease is renewed
+      message: spec.renewTime or spec.acquireTime is out of range
       reason: Forbidden
     - expression: >-
         object.metadata.?managedFields.orValue([]).all(f, !f.?time.hasValue() || timestamp(f.time) < timestamp('2200-01-01T00:00:00Z'))
-      message: metadata.managedFields has a time at which no Lease is written
+      message: metadata.managedFields has a time that is out of range
       reason: Forbidden
     - expression: >-
         request.operation == 'UPDATE' &&
         object.?spec.?strategy.orValue('') == oldObject.?spec.?strategy.orValue('') &&
         object.?spec.?preferredHolder.orValue('') == oldObject.?spec.?preferredHolder.orValue('') &&
         object.?spec.?leaseTransitions.orValue(0) == oldObject.?spec.?leaseTransitions.orValue(0)
-      message: an agent writes holderIdentity, acquireTime, renewTime and leaseDurationSeconds of its Lease, and nothing else
+      message: an agent may write only holderIdentity, acquireTime, renewTime and leaseDurationSeconds of its Lease
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -194,8 +194,8 @@ spec:
   validations:
     - expression: >-
         request.namespace in [{{ squote (include "fleet.registrationNamespace" .) }}, {{ squote (include "fleet.agentsNamespace" .) }}]
-      messageExpression: "'the hub makes no Secret with a token of an account in namespace ' + request.namespace"
-      message: the hub makes no Secret with a token of an account in this namespace
+      messageExpression: "'the hub may not create ServiceAccount token Secrets in namespace ' + request.namespace"
+      message: the hub may not create ServiceAccount token Secrets in this namespace
       reason: Forbidden
     - expression: request.userInfo.username != {{ squote $gitjob }}
       message: gitjob may not write ServiceAccount token Secrets
@@ -274,10 +274,10 @@ spec:
     - expression: >-
         authorizer.group('fleet.cattle.io').resource('clusterregistrations').subresource('status').namespace(request.namespace).check('patch').allowed()
       messageExpression: >-
-        'the hub keeps annotations fleet.cattle.io/identity, import and place of a Cluster, and ' + request.userInfo.username +
-        ' may not decide on registration requests (patch clusterregistrations/status) in namespace ' + request.namespace +
-        ': leave them as they are'
-      message: annotations fleet.cattle.io/identity, import and place of a Cluster are the hub's
+        'the hub manages annotations fleet.cattle.io/identity, import and place of a Cluster, and ' + request.userInfo.username +
+        ' may not approve ClusterRegistrations (patch clusterregistrations/status) in namespace ' + request.namespace +
+        ': leave them unchanged'
+      message: annotations fleet.cattle.io/identity, import and place of a Cluster are managed by the hub
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -311,9 +311,9 @@ spec:
   validations:
     - expression: authorizer.group('fleet.cattle.io').resource('bundlenamespacemappings').check('create').allowed()
       messageExpression: >-
-        'a BundleNamespaceMapping brings bundles to the clusters of other namespaces, and ' + request.userInfo.username +
-        ' may not create BundleNamespaceMappings in all namespaces: ask somebody who may'
-      message: who writes a BundleNamespaceMapping must be able to create them in all namespaces
+        'a BundleNamespaceMapping deploys bundles to the clusters of other namespaces, and ' + request.userInfo.username +
+        ' may not create BundleNamespaceMappings in all namespaces: ask a cluster administrator'
+      message: writing a BundleNamespaceMapping requires permission to create them in all namespaces
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -347,9 +347,9 @@ spec:
   validations:
     - expression: authorizer.group('').resource('namespaces').check('delete').allowed()
       messageExpression: >-
-        'annotations fleet.cattle.io/owner and place say of which Cluster of the hub a namespace is, and ' + request.userInfo.username +
-        ' may not delete namespaces: leave the annotations as they are'
-      message: annotations fleet.cattle.io/owner and place are the hub's
+        'annotations fleet.cattle.io/owner and place record which Cluster owns a namespace, and ' + request.userInfo.username +
+        ' may not delete namespaces: leave the annotations unchanged'
+      message: annotations fleet.cattle.io/owner and place are managed by the hub
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -398,7 +398,7 @@ spec:
   validations:
     - expression: authorizer.group('').resource('secrets').namespace(request.namespace).check('get').allowed() || variables.same
       messageExpression: >-
-        'downstreamResources of the spec or of a target has Secrets copied to clusters, or spec.helmSecretName or spec.helmOpOptions.helmOpSecretName has one shown to the server of a chart, and ' +
+        'downstreamResources of the spec or of a target copies Secrets to clusters, or spec.helmSecretName or spec.helmOpOptions.helmOpSecretName sends one to a chart server, and ' +
         request.userInfo.username + ' may not read the Secrets of namespace ' + request.namespace
       message: spec.downstreamResources or spec.helmOpOptions names Secrets, which the sender may not read
       reason: Forbidden

@@ -65,7 +65,7 @@ func (b *bed) fill(ctx context.Context, size int) error {
 	if b.bundles >= size {
 		return nil
 	}
-	b.o.Hub.Tell("%d bundles more", size-b.bundles)
+	b.o.Hub.Tell("adding %d bundles", size-b.bundles)
 	group, inner := errgroup.WithContext(ctx)
 	group.SetLimit(atOnce)
 	for b.bundles < size {

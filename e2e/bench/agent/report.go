@@ -61,7 +61,7 @@ type Run struct {
 
 // rest counts what the agent asks for while nothing changes.
 func (b *bed) rest(ctx context.Context) ([]Rest, error) {
-	b.o.Hub.Tell("nothing changes for %s", b.o.Rest)
+	b.o.Hub.Tell("idling for %s", b.o.Rest)
 	if _, err := b.atRest(ctx); err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func (b *bed) rest(ctx context.Context) ([]Rest, error) {
 		}
 		known[side] = len(record.Entries)
 	}
-	if err := stage.AwaitEvery(ctx, bench.BetweenLooks, "the end of the rest", func(context.Context) (bool, string, error) {
+	if err := stage.AwaitEvery(ctx, bench.BetweenLooks, "the idle period to finish", func(context.Context) (bool, string, error) {
 		return time.Now().After(end), "", nil
 	}); err != nil {
 		return nil, err
@@ -154,13 +154,13 @@ func (r Run) Print(out io.Writer) {
 	fmt.Fprintf(out, "registered after %.2f s; %d bundles: applied p50 %.3f s, p99 %.3f s; Ready p50 %.3f s, p99 %.3f s\n",
 		r.Registered, r.Applied.Count, r.Applied.P50, r.Applied.P99, r.Ready.P50, r.Ready.P99)
 	for _, m := range r.Memory {
-		fmt.Fprintf(out, "%3d releases: RSS %.1f MB, peak %.1f MB, %.2f s of processor time\n", m.Releases, m.RSS, m.Peak, m.CPU)
+		fmt.Fprintf(out, "%3d releases: RSS %.1f MB, peak %.1f MB, %.2f s of CPU time\n", m.Releases, m.RSS, m.Peak, m.CPU)
 	}
 	for _, rest := range r.Rest {
-		fmt.Fprintf(out, "at rest, %s: %.1f writes a minute, %.1f Leases, %.1f cluster statuses, %.1f reads\n", rest.Side, rest.Writes, rest.Leases, rest.Said, rest.Reads)
+		fmt.Fprintf(out, "idle, %s: %.1f writes a minute, %.1f Leases, %.1f cluster statuses, %.1f reads\n", rest.Side, rest.Writes, rest.Leases, rest.Said, rest.Reads)
 		for _, line := range rest.Lines {
 			fmt.Fprintf(out, "   %s %s: %d\n", line.Verb, line.Resource, line.Count)
 		}
 	}
-	fmt.Fprintln(out, cmp.Or(bench.Warning(r.CoresOfOthers), "the machine was quiet"))
+	fmt.Fprintln(out, cmp.Or(bench.Warning(r.CoresOfOthers), "the machine was idle"))
 }

@@ -70,7 +70,7 @@ func Measure(ctx context.Context, o Options) (Run, error) {
 			for _, p := range n.Agents(stage.SystemNamespace) {
 				return p, nil
 			}
-			return nil, errors.New("the cluster has no agent that runs")
+			return nil, errors.New("the cluster has no running agent")
 		})
 	})
 }
@@ -163,7 +163,7 @@ func (b *bed) atRest(ctx context.Context) (bench.Usage, error) {
 		}
 	}
 	if !b.agent.Running() {
-		return bench.Usage{}, fmt.Errorf("the agent has ended, or was replaced:\n%s", b.agent.Tail(20))
+		return bench.Usage{}, fmt.Errorf("the agent exited or was replaced:\n%s", b.agent.Tail(20))
 	}
 	return bench.UsageOf(b.agent.PID())
 }

@@ -89,7 +89,7 @@ func measureOn(ctx context.Context, h *bench.Hub, r *bench.Record, o Options) (R
 	if err != nil {
 		return Run{}, err
 	}
-	o.Hub.Tell("all %d deployments are created; waiting until the hub is quiet", want)
+	o.Hub.Tell("all %d deployments are created; waiting until the hub is idle", want)
 	if err := r.AwaitStillness(ctx, bench.Stillness); err != nil {
 		return Run{}, err
 	}
@@ -111,7 +111,7 @@ func measureOn(ctx context.Context, h *bench.Hub, r *bench.Record, o Options) (R
 // watchQuiet reads on until the time is over in which nothing may be written.
 func watchQuiet(ctx context.Context, r *bench.Record, known int) error {
 	end := spanOf(r.Entries[known:]).last.Add(quietAfter + quietFor)
-	return stage.AwaitEvery(ctx, bench.BetweenLooks, "the end of the time in which the hub is quiet", func(context.Context) (bool, string, error) {
+	return stage.AwaitEvery(ctx, bench.BetweenLooks, "the idle period to finish", func(context.Context) (bool, string, error) {
 		over := time.Now().After(end)
 		_, err := r.Read()
 		return over, "", err

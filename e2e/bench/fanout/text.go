@@ -14,7 +14,7 @@ import (
 func (r Run) Print(out io.Writer) {
 	fmt.Fprintf(out, "%d deployments in %.2f s: %.1f a second; the hub was busy for another %.1f s, and wrote %.1f a second from %s on\n",
 		r.Clusters*r.Bundles, r.Took, r.Rate, r.BusyAfter, r.QuietWrites, quietAfter)
-	fmt.Fprintf(out, "writes per deployment %.2f; the processors allow %.0f deployments a second at most\n", r.WritesPerDeployment, r.CPUBound)
+	fmt.Fprintf(out, "writes per deployment %.2f; CPU-bound limit %.0f deployments/s\n", r.WritesPerDeployment, r.CPUBound)
 	if warning := bench.Warning(r.CoresOfOthers); warning != "" {
 		fmt.Fprintln(out, warning)
 	}

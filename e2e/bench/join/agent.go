@@ -180,7 +180,7 @@ func (a *agent) await(ctx context.Context, client *hub.Client) (registration.Cre
 
 func (a *agent) open(granted registration.Credential) (hub.Session, error) {
 	if granted.SealedToken == "" {
-		return hub.Session{}, errors.New("the hub did not seal the credential, though the request has a key")
+		return hub.Session{}, errors.New("the hub did not encrypt the credential, though the request has a key")
 	}
 	token, err := a.id.Open(registration.Binding{
 		HubUID: granted.HubUID, Workspace: a.order.ClusterNamespace, Request: a.outcome.Request, ClientID: a.clientID,

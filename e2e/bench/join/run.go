@@ -106,7 +106,7 @@ func orderOf(values map[string]any) (order, error) {
 
 func measureOn(ctx context.Context, h *bench.Hub, o order, options Options) (Run, error) {
 	m := measurement{hub: h, order: o, record: bench.NewRecord(h, isHubWrite)}
-	options.Hub.Tell("%d joins to warm it up", warmUps)
+	options.Hub.Tell("%d warm-up joins", warmUps)
 	if err := m.warmUp(ctx); err != nil {
 		return Run{}, err
 	}
@@ -127,7 +127,7 @@ func measureOn(ctx context.Context, h *bench.Hub, o order, options Options) (Run
 	if err != nil {
 		return Run{}, err
 	}
-	options.Hub.Tell("all have joined; waiting until the hub is quiet")
+	options.Hub.Tell("all have joined; waiting until the hub is idle")
 	if err := m.awaitQuiet(ctx, warmUps+len(outcomes), bench.Stillness); err != nil {
 		return Run{}, err
 	}

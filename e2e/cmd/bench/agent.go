@@ -17,11 +17,11 @@ const agentName = "agent"
 func agentCommand() *cli.Command {
 	return &cli.Command{
 		Name:  agentName,
-		Usage: "a real agent joins, gets bundles, and is measured at rest",
+		Usage: "Measure an agent's latency, memory and idle requests",
 		Flags: commonFlags(agentName,
-			&cli.IntSliceFlag{Name: "releases", Usage: "with how many releases memory is read; several with commas", Value: cli.NewIntSlice(0, 20, 100)},
-			&cli.IntFlag{Name: "timed", Usage: "how many bundles are timed, one after the other", Value: 20},
-			&cli.DurationFlag{Name: "rest", Usage: "how long requests are counted while nothing changes", Value: 2 * time.Minute},
+			&cli.IntSliceFlag{Name: "releases", Usage: "release counts at which to measure memory, comma-separated", Value: cli.NewIntSlice(0, 20, 100)},
+			&cli.IntFlag{Name: "timed", Usage: "number of bundles to time sequentially", Value: 20},
+			&cli.DurationFlag{Name: "rest", Usage: "how long to count idle requests", Value: 2 * time.Minute},
 		),
 		Action: runAgent,
 	}
@@ -34,7 +34,7 @@ func runAgent(c *cli.Context) error {
 	sizes := slices.Clone(c.IntSlice("releases"))
 	slices.Sort(sizes)
 	if len(sizes) == 0 || sizes[0] < 0 || sizes[len(sizes)-1] < 1 || c.Int("timed") < 1 || c.Int("runs") < 1 || c.Duration("rest") < time.Second {
-		return commandline.Refusal(c, "--timed, --runs and the largest of --releases are at least 1, --rest is at least a second; see scripts/bench agent --help")
+		return commandline.Refusal(c, "--timed, --runs and the largest of --releases must be at least 1, and --rest at least 1s; see scripts/bench agent --help")
 	}
 	place, err := prepare(c)
 	if err != nil {

@@ -15,10 +15,10 @@ const fanoutName = "fanout"
 func fanoutCommand() *cli.Command {
 	return &cli.Command{
 		Name:  fanoutName,
-		Usage: "bundles reach registered clusters of a new hub, up to their deployments",
+		Usage: "Measure how fast the hub creates BundleDeployments",
 		Flags: commonFlags(fanoutName,
-			&cli.IntSliceFlag{Name: "n", Usage: "how many clusters; several with commas", Value: cli.NewIntSlice(50)},
-			&cli.IntFlag{Name: "b", Usage: "how many bundles", Value: 20},
+			&cli.IntSliceFlag{Name: "n", Usage: "numbers of clusters, comma-separated", Value: cli.NewIntSlice(50)},
+			&cli.IntFlag{Name: "b", Usage: "number of bundles", Value: 20},
 		),
 		Action: runFanout,
 	}
@@ -30,7 +30,7 @@ func runFanout(c *cli.Context) error {
 	}
 	for _, n := range append([]int{c.Int("b"), c.Int("runs")}, c.IntSlice("n")...) {
 		if n < 1 {
-			return commandline.Refusal(c, "-n, -b and --runs are at least 1; see scripts/bench fanout --help")
+			return commandline.Refusal(c, "-n, -b and --runs must be at least 1; see scripts/bench fanout --help")
 		}
 	}
 	place, err := prepare(c)

@@ -16,7 +16,7 @@ func gitCommand() *cli.Command {
 	var sizes gitops.Sizes
 	return &cli.Command{
 		Name:  gitName,
-		Usage: "measure webhook latency, the first sync, a partial change and idle GitRepos",
+		Usage: "Measure webhook latency, the first sync, a partial change and idle GitRepos",
 		Flags: commonFlags(gitName,
 			&cli.IntFlag{Name: "pushes", Usage: "pushes to time", Value: 20, Destination: &sizes.Pushes},
 			&cli.IntFlag{Name: "bundles", Usage: "bundles in the large repository", Value: 50, Destination: &sizes.Bundles},

@@ -23,15 +23,15 @@ const (
 func joinCommand() *cli.Command {
 	return &cli.Command{
 		Name:  joinName,
-		Usage: "synthetic agents go through the handshake with a new hub",
+		Usage: "Measure registration with simulated agents",
 		Flags: commonFlags(joinName,
-			&cli.IntSliceFlag{Name: "n", Usage: "how many agents; several with commas", Value: cli.NewIntSlice(50)},
-			&cli.IntSliceFlag{Name: "rtt", Usage: "round trip between agents and hub in ms; several with commas", Value: cli.NewIntSlice(0)},
-			&cli.Float64Flag{Name: "rate", Usage: "agents that start in a second", DefaultText: "all at once"},
-			&cli.Float64SliceFlag{Name: "flood", Usage: "requests that nobody grants and that come in a second meanwhile, from another token of the workspace; several with commas", Value: cli.NewFloat64Slice(0)},
-			&cli.IntFlag{Name: "singles", Usage: "joins one after the other in a run of -n 1", Value: 20},
-			&cli.BoolFlag{Name: "trace", Usage: "show where the time goes, step by step"},
-			&cli.StringFlag{Name: "cpuprofile", Usage: "write a processor profile of the first run's API server to this file"},
+			&cli.IntSliceFlag{Name: "n", Usage: "numbers of agents, comma-separated", Value: cli.NewIntSlice(50)},
+			&cli.IntSliceFlag{Name: "rtt", Usage: "round-trip times between agents and hub in ms, comma-separated", Value: cli.NewIntSlice(0)},
+			&cli.Float64Flag{Name: "rate", Usage: "agents started per second", DefaultText: "all at once"},
+			&cli.Float64SliceFlag{Name: "flood", Usage: "rates of ungranted background requests per second from another token in the workspace, comma-separated", Value: cli.NewFloat64Slice(0)},
+			&cli.IntFlag{Name: "singles", Usage: "number of sequential joins with -n 1", Value: 20},
+			&cli.BoolFlag{Name: "trace", Usage: "show the duration of each step"},
+			&cli.StringFlag{Name: "cpuprofile", Usage: "write a CPU profile of the first run's API server to this file"},
 			&cli.DurationFlag{Name: "cpuprofile-for", Usage: "how long to profile, from the start of the joins", Value: 5 * time.Second},
 		),
 		Action: runJoin,
@@ -73,18 +73,18 @@ func checkJoin(c *cli.Context) error {
 	case c.NArg() > 0:
 		wrong = fmt.Sprintf("%q is not expected: join takes flags only", c.Args().First())
 	case c.Int("runs") < 1 || c.Int("singles") < 1:
-		wrong = "--runs and --singles are at least 1"
+		wrong = "--runs and --singles must be at least 1"
 	case c.Float64("rate") < 0 || slices.ContainsFunc(c.Float64Slice("flood"), func(rate float64) bool { return rate < 0 }):
-		wrong = "--rate and --flood are not negative"
+		wrong = "--rate and --flood must not be negative"
 	}
 	for _, n := range c.IntSlice("n") {
 		if n < 1 {
-			wrong = "-n is at least 1"
+			wrong = "-n must be at least 1"
 		}
 	}
 	for _, rtt := range c.IntSlice("rtt") {
 		if rtt < 0 {
-			wrong = "--rtt is not negative"
+			wrong = "--rtt must not be negative"
 		}
 	}
 	if wrong == "" {

@@ -13,7 +13,7 @@ func newApp() *cli.App {
 	return commandline.Refusing(&cli.App{
 		Name:     "bench",
 		HelpName: "scripts/bench",
-		Usage:    "measure the product on control planes of the lab",
+		Usage:    "Benchmark Fleet on local control planes",
 		Commands: []*cli.Command{joinCommand(), fanoutCommand(), agentCommand(), gitCommand()},
 	})
 }

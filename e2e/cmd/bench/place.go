@@ -44,7 +44,7 @@ func prepare(c *cli.Context) (*place, error) {
 	}
 	folder, err := os.MkdirTemp("", "fleet-bench-")
 	if err != nil {
-		return nil, fmt.Errorf("folder for the product: %w", err)
+		return nil, fmt.Errorf("folder for the fleet binary: %w", err)
 	}
 	p := &place{root: root, program: filepath.Join(folder, "fleet"), folder: folder}
 	if err = stage.CopyProgram(program, p.program); err == nil {

@@ -22,10 +22,10 @@ func figuresFile(benchmark string) string { return "bench/" + benchmark + ".json
 func commonFlags(benchmark string, own ...cli.Flag) []cli.Flag {
 	return append(own,
 		&cli.IntFlag{Name: "runs", Usage: "runs of each combination, each on a new hub", Value: 1},
-		&cli.StringFlag{Name: "json", Usage: "write all figures to this file"},
-		&cli.BoolFlag{Name: "update", Usage: "write the figures of this call to " + resultsFile + " and " + figuresFile(benchmark)},
-		&cli.StringFlag{Name: "fleet", Usage: "the product's binary", DefaultText: "built by scripts/build"},
-		&cli.StringFlag{Name: "version", Usage: "Kubernetes line of the hub", Value: lab.DefaultVersion},
+		&cli.StringFlag{Name: "json", Usage: "write all results to this file"},
+		&cli.BoolFlag{Name: "update", Usage: "write the results to " + resultsFile + " and " + figuresFile(benchmark)},
+		&cli.StringFlag{Name: "fleet", Usage: "path to the fleet binary", DefaultText: "built by scripts/build"},
+		&cli.StringFlag{Name: "version", Usage: "Kubernetes version of the hub", Value: lab.DefaultVersion},
 	)
 }
 

@@ -23,8 +23,8 @@ type refusal string
 func (r refusal) Error() string { return string(r) }
 
 const (
-	anotherRuns = refusal("another demo runs in this checkout; wait for it or end it with Ctrl-C")
-	keptRuns    = refusal("a demo that was kept runs in this checkout; end it with: scripts/demo --down")
+	anotherRuns = refusal("another demo is running in this checkout; wait for it or stop it with Ctrl-C")
+	keptRuns    = refusal("a demo started with --keep is running in this checkout; stop it with: scripts/demo --down")
 )
 
 // checkout is the one place for a demo that a checkout has: three control planes of fixed names in the lab's state
@@ -77,7 +77,7 @@ func (c checkout) clear(ctx context.Context) (deleted []string, err error) {
 		case !found:
 			continue
 		case plane.StartedBy != lab.ByDemo:
-			return nil, refusal(fmt.Sprintf("the demo needs the name %s, which a control plane of %s has; end that with: scripts/lab down %s",
+			return nil, refusal(fmt.Sprintf("the demo needs the name %s, which a control plane of %s is using; stop it with: scripts/lab down %s",
 				name, plane.StartedBy, name))
 		case len(plane.Running) > 0:
 			return nil, keptRuns
@@ -98,7 +98,7 @@ func (c checkout) down(ctx context.Context) (deleted []string, err error) {
 	slices.Reverse(processes) // agents before the controller
 	for _, p := range processes {
 		if err := p.End(ctx, c.mark(), stopGrace); err != nil {
-			return nil, fmt.Errorf("ending %s: %w", p.Name, err)
+			return nil, fmt.Errorf("stopping %s: %w", p.Name, err)
 		}
 		deleted = append(deleted, p.Name)
 	}
@@ -173,7 +173,7 @@ func (c checkout) running() ([]kept, error) {
 	}
 	var list []kept
 	if err := json.Unmarshal(content, &list); err != nil {
-		return nil, fmt.Errorf("%s: %w (remove it if nothing of the demo runs)", c.record(), err)
+		return nil, fmt.Errorf("%s: %w (remove it if no demo is running)", c.record(), err)
 	}
 	return slices.DeleteFunc(list, func(k kept) bool { return !k.Running(c.mark()) }), nil
 }

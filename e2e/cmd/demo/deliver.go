@@ -100,7 +100,7 @@ func (d *demo) deliverOne(ctx context.Context, o order) error {
 			return err
 		}
 	}
-	d.step("bundle %s, %s: meant for %d of the 2 clusters, and Ready there", name, o.kind, len(o.to))
+	d.step("bundle %s, %s: targets %d of the 2 clusters and is Ready", name, o.kind, len(o.to))
 	return nil
 }
 
@@ -121,7 +121,7 @@ func (d *demo) checkPlace(ctx context.Context, o order, cluster *stage.Cluster) 
 	}
 	switch {
 	case err == nil && !wanted:
-		return fmt.Errorf("bundle %s is on %s, which it is not for", o.bundle.Name, cluster.Name)
+		return fmt.Errorf("bundle %s is on %s, which it does not target", o.bundle.Name, cluster.Name)
 	case apierrors.IsNotFound(err) && !wanted:
 		return nil
 	case err != nil:
@@ -136,7 +136,7 @@ func (d *demo) correct(ctx context.Context) error {
 	if _, err := maps.Patch(ctx, "shop-hours", types.MergePatchType, []byte(`{"data":{"text":"`+driftText+`"}}`), metav1.PatchOptions{}); err != nil {
 		return fmt.Errorf("changing ConfigMap shop/shop-hours on %s: %w", d.edge1.Name, err)
 	}
-	d.step("%s: somebody changed what bundle shop-hours had brought", edge1)
+	d.step("%s: manually modified the ConfigMap of bundle shop-hours", edge1)
 	err := stage.Await(ctx, "the correction of ConfigMap shop/shop-hours", func(ctx context.Context) (bool, string, error) {
 		cm, err := maps.Get(ctx, "shop-hours", metav1.GetOptions{})
 		if err != nil {
@@ -147,7 +147,7 @@ func (d *demo) correct(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.step("%s: the agent set it back", edge1)
+	d.step("%s: the agent reverted the drift", edge1)
 	return nil
 }
 
@@ -161,7 +161,7 @@ func (d *demo) awaitAgentBundles(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.step("the agents of all three clusters are bundles of the hub, and Ready")
+	d.step("the agent bundles of all three clusters are Ready")
 	return nil
 }
 

@@ -69,7 +69,7 @@ func (d *demo) play(ctx context.Context) error {
 	if err := d.record(); err != nil {
 		return err
 	}
-	d.step("controller started, with the rights of its chart")
+	d.step("controller started, with the permissions of its chart")
 
 	played := ctx
 	joins, ctx := errgroup.WithContext(ctx)
@@ -163,7 +163,7 @@ func (d *demo) joinEdge2(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.step("%s: registration token made for one cluster of that name, its values read", edge2)
+	d.step("%s: registration token created for this cluster, and its values fetched", edge2)
 	more := map[string]any{"labels": map[string]any{"env": "demo"}, "agentHeartbeatInterval": heartbeat}
 	if err := d.stage.JoinByAgent(ctx, d.edge2, values, more); err != nil {
 		return err
@@ -204,7 +204,7 @@ func (d *demo) showLogs() {
 		return
 	}
 	for _, path := range d.logs() {
-		fmt.Fprintf(os.Stderr, "\n--- the end of %s\n%s\n", path, proc.Tail(path, logLines))
+		fmt.Fprintf(os.Stderr, "\n--- last lines of %s\n%s\n", path, proc.Tail(path, logLines))
 	}
 }
 
@@ -247,7 +247,7 @@ func (d *demo) cleanUp(quietly bool) error {
 
 // lookAround prints lines for copy and paste.
 func (d *demo) lookAround() {
-	fmt.Printf("\nAll of it keeps running. To look around:\n")
+	fmt.Printf("\nThe demo is still running. To explore it:\n")
 	fmt.Printf("  %s cluster list --kubeconfig %s\n", quote(d.stage.Binary()), quote(d.stage.Hub.Kubeconfig()))
 	fmt.Printf("With kubectl, as administrator of one of the clusters:\n")
 	for _, c := range []*stage.Cluster{d.stage.Hub, d.edge1, d.edge2} {
@@ -260,7 +260,7 @@ func (d *demo) lookAround() {
 	for _, path := range d.logs() {
 		fmt.Printf("  %s\n", quote(path))
 	}
-	fmt.Printf("To end it:\n  %s --down\n", quote(filepath.Join(d.root, "scripts", "demo")))
+	fmt.Printf("To stop it:\n  %s --down\n", quote(filepath.Join(d.root, "scripts", "demo")))
 }
 
 // quote makes a path one word of a shell's command line.

@@ -81,9 +81,9 @@ func parse(args []string, complaints io.Writer) (options, error) {
 	var o options
 	flags := flag.NewFlagSet("scripts/demo", flag.ContinueOnError)
 	flags.SetOutput(complaints)
-	flags.BoolVar(&o.keep, "keep", false, "leave everything running and say how to look around")
-	flags.BoolVar(&o.down, "down", false, "end a demo that was kept")
-	flags.StringVar(&o.version, "version", lab.DefaultVersion, "Kubernetes line of the clusters")
+	flags.BoolVar(&o.keep, "keep", false, "leave everything running and print how to connect")
+	flags.BoolVar(&o.down, "down", false, "stop a demo started with --keep")
+	flags.StringVar(&o.version, "version", lab.DefaultVersion, "Kubernetes version of the clusters")
 	flags.StringVar(&o.metrics, "metrics", "", "loopback `address` where the hub serves its metrics, such as 127.0.0.1:8080; with --keep")
 	if err := flags.Parse(args); err != nil {
 		return o, err
@@ -93,9 +93,9 @@ func parse(args []string, complaints io.Writer) (options, error) {
 	case flags.NArg() > 0:
 		err = fmt.Errorf("%q is not expected; see --help", flags.Arg(0))
 	case o.keep && o.down:
-		err = errors.New("either --keep or --down")
+		err = errors.New("--keep and --down are mutually exclusive")
 	case o.metrics != "" && !o.keep:
-		err = errors.New("--metrics needs --keep: a demo that ends leaves nothing to look at")
+		err = errors.New("--metrics needs --keep: otherwise the hub stops when the demo finishes")
 	case o.metrics != "":
 		err = checkMetrics(o.metrics)
 	}
@@ -127,14 +127,14 @@ func run(ctx context.Context, o options) error {
 		return err
 	}
 	if !slices.Contains(lines, o.version) {
-		return refusal(fmt.Sprintf("no Kubernetes line %q: this checkout has %s", o.version, strings.Join(lines, ", ")))
+		return refusal(fmt.Sprintf("unknown Kubernetes version %q: this checkout has %s", o.version, strings.Join(lines, ", ")))
 	}
 	left, err := place.clear(ctx)
 	if err != nil {
 		return err
 	}
 	if len(left) > 0 {
-		fmt.Printf("removed what an interrupted demo had left: %s\n", strings.Join(left, ", "))
+		fmt.Printf("cleaned up after an interrupted demo: %s\n", strings.Join(left, ", "))
 	}
 	return show(ctx, root, place, o)
 }
@@ -143,10 +143,10 @@ func run(ctx context.Context, o options) error {
 func end(ctx context.Context, place checkout) error {
 	ended, err := place.down(ctx)
 	for _, name := range ended {
-		fmt.Printf("%s: ended\n", name)
+		fmt.Printf("%s: stopped\n", name)
 	}
 	if err == nil && len(ended) == 0 {
-		fmt.Println("no demo runs in this checkout")
+		fmt.Println("no demo is running in this checkout")
 	}
 	return err
 }

@@ -11,7 +11,7 @@ import (
 func checkMetrics(address string) error {
 	at, err := netip.ParseAddrPort(address)
 	if err != nil || !at.Addr().IsLoopback() || at.Port() == 0 {
-		return fmt.Errorf("--metrics %q: an address of the loopback with a port is expected, such as 127.0.0.1:8080", address)
+		return fmt.Errorf("--metrics %q: expected a loopback address and port, such as 127.0.0.1:8080", address)
 	}
 	return nil
 }

@@ -37,7 +37,7 @@ func (d *demo) upgrade(ctx context.Context) error {
 	if _, err := clusters.Patch(ctx, edge2, types.MergePatchType, []byte(`{"spec":{"redeployAgentGeneration":1}}`), metav1.PatchOptions{}); err != nil {
 		return fmt.Errorf("changing spec.redeployAgentGeneration of cluster %s/%s: %w", stage.Workspace, edge2, err)
 	}
-	d.step("%s: somebody raised spec.redeployAgentGeneration of its Cluster", edge2)
+	d.step("%s: incremented spec.redeployAgentGeneration of its Cluster", edge2)
 	after, err := d.awaitUpgraded(ctx, runs, before)
 	if err != nil {
 		return err
@@ -46,7 +46,7 @@ func (d *demo) upgrade(ctx context.Context) error {
 		return err
 	}
 	d.step("%s: the agent upgraded itself and is Ready: process %s after %s, GENERATION %s after %s", edge2, after.Process, before.Process, after.Generation, before.Generation)
-	d.step("%s: replaced once, and with the registration that it had", edge2)
+	d.step("%s: the agent was replaced once and kept its registration", edge2)
 	return nil
 }
 
@@ -89,7 +89,7 @@ func (d *demo) awaitUpgraded(ctx context.Context, runs *stage.AgentRuns, before 
 	}
 	after, err := d.agentOf(ctx, runs)
 	if err == nil && (after.Process == before.Process || after.Generation == before.Generation) {
-		err = fmt.Errorf("the agent of %s says that it has upgraded itself, and is still %+v", edge2, after)
+		err = fmt.Errorf("the agent of %s reports an upgrade, but is still %+v", edge2, after)
 	}
 	return after, err
 }
@@ -104,7 +104,7 @@ func (d *demo) checkUpgraded(ctx context.Context, runs *stage.AgentRuns, before,
 	all := runs.All()
 	before.Ended = true
 	if n := len(all); n < 2 || all[n-2] != before || all[n-1] != after {
-		return fmt.Errorf("the agent of %s is to be replaced exactly once, %+v by %+v; its processes were %+v", edge2, before, after, all)
+		return fmt.Errorf("the agent of %s should be replaced exactly once, %+v by %+v; its processes were %+v", edge2, before, after, all)
 	}
 	now, err := d.registrations(ctx)
 	if err != nil {

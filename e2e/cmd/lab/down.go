@@ -16,7 +16,7 @@ import (
 func downCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "down",
-		Usage:     "end control planes and delete their state; without names all that scripts/lab started",
+		Usage:     "Stop control planes and delete their state (default: all started by scripts/lab)",
 		ArgsUsage: "[NAME...]",
 		Action:    down,
 	}
@@ -30,7 +30,7 @@ func down(c *cli.Context) error {
 	if c.NArg() == 0 {
 		ended, err := lab.DownAll(c.Context, stateDir)
 		for _, name := range ended {
-			fmt.Fprintln(c.App.Writer, name+": ended and removed")
+			fmt.Fprintln(c.App.Writer, name+": stopped and removed")
 		}
 		return errors.Join(err, tellWhatStays(c.App.Writer, stateDir))
 	}
@@ -40,7 +40,7 @@ func down(c *cli.Context) error {
 			problems = append(problems, err)
 			continue
 		}
-		fmt.Fprintln(c.App.Writer, name+": ended and removed")
+		fmt.Fprintln(c.App.Writer, name+": stopped and removed")
 	}
 	return errors.Join(problems...)
 }
@@ -53,7 +53,7 @@ func tellWhatStays(out io.Writer, stateDir string) error {
 	}
 	for _, plane := range planes {
 		if plane.StartedBy == lab.ByDemo {
-			fmt.Fprintf(out, "%s: runs on, it belongs to a demo; one that was kept is ended by scripts/demo --down\n", plane.Name)
+			fmt.Fprintf(out, "%s: left running because it belongs to a demo; stop it with scripts/demo --down\n", plane.Name)
 		}
 	}
 	return nil
@@ -62,7 +62,7 @@ func tellWhatStays(out io.Writer, stateDir string) error {
 func statusCommand() *cli.Command {
 	return &cli.Command{
 		Name:   "status",
-		Usage:  "show the control planes of this checkout",
+		Usage:  "List the control planes of this checkout",
 		Action: commandline.WithoutArguments(status),
 	}
 }

@@ -14,7 +14,7 @@ func newApp() *cli.App {
 	return commandline.Refusing(&cli.App{
 		Name:     "lab",
 		HelpName: "scripts/lab",
-		Usage:    "real Kubernetes control planes and nodes on this machine",
+		Usage:    "Run real Kubernetes control planes and nodes on this machine",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "root", Usage: "the repository's root", DefaultText: "found from the working directory"},
 			&cli.StringFlag{Name: "state-dir", Usage: "folder of the control planes' state", DefaultText: "<root>/.lab"},

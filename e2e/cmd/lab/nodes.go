@@ -24,7 +24,7 @@ func countNodes(c *cli.Context) (int, error) {
 		return 0, nil
 	}
 	if c.Bool("processes") {
-		return 0, errors.New("--nodes and --processes: only one of them can look after the Pods")
+		return 0, errors.New("--nodes and --processes are mutually exclusive")
 	}
 	value := fmt.Sprint(c.Generic("nodes"))
 	if value == "true" { // without a value
@@ -41,7 +41,7 @@ func countNodes(c *cli.Context) (int, error) {
 func loadProduct(ctx context.Context, root string, planes []*lab.ControlPlane) error {
 	program := filepath.Join(root, "bin", "fleet")
 	if _, err := os.Stat(program); errors.Is(err, os.ErrNotExist) {
-		fmt.Fprintln(os.Stderr, "lab: the product is not built, so the nodes have no image of it: scripts/build, and scripts/lab up once more")
+		fmt.Fprintln(os.Stderr, "lab: fleet is not built, so the nodes have no image of it: run scripts/build, then scripts/lab up again")
 		return nil
 	}
 	archive, err := lab.ProductImage(ctx, root, program, productTag, os.Stderr)
@@ -62,7 +62,7 @@ func load(ctx context.Context, planes []*lab.ControlPlane, archive string) error
 func loadCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "load",
-		Usage:     "load the images in an archive (docker save, or scripts/package) into all nodes of control planes",
+		Usage:     "Load an image archive (from docker save or scripts/package) into all nodes",
 		ArgsUsage: "NAME... FILE",
 		Action: func(c *cli.Context) error {
 			if c.NArg() < 2 {

@@ -18,7 +18,7 @@ func podRunner(c *cli.Context, root string) ([]string, error) {
 	}
 	product := filepath.Join(root, "bin", "fleet")
 	if _, err := os.Stat(product); err != nil {
-		return nil, fmt.Errorf("the product, which agents run, is not built, run scripts/build first: %w", err)
+		return nil, fmt.Errorf("the fleet binary is not built, run scripts/build first: %w", err)
 	}
 	self, err := os.Executable()
 	if err != nil {
@@ -31,12 +31,12 @@ func podRunner(c *cli.Context, root string) ([]string, error) {
 func runPodsCommand() *cli.Command {
 	return &cli.Command{
 		Name:      node.CommandName,
-		Usage:     "stand in for a node of a control plane",
+		Usage:     "Simulate a node of a control plane",
 		ArgsUsage: "PRODUCT DIR KUBECONFIG",
 		Hidden:    true,
 		Action: func(c *cli.Context) error {
 			if c.NArg() != 3 {
-				return commandline.Refusal(c, node.CommandName+" needs the product, the control plane's folder and a kubeconfig")
+				return commandline.Refusal(c, node.CommandName+" needs the fleet binary, the control plane's folder and a kubeconfig")
 			}
 			return node.Command(c.Context, c.Args().Get(0), c.Args().Get(1), c.Args().Get(2), func(format string, args ...any) {
 				fmt.Fprintf(c.App.ErrWriter, format+"\n", args...)

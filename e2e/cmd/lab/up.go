@@ -20,20 +20,20 @@ import (
 func upCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "up",
-		Usage:     "start control planes, or those of them that do not run",
+		Usage:     "Start control planes that are not already running",
 		ArgsUsage: "NAME...",
 		Flags: []cli.Flag{
 			versionFlag(),
 			&cli.BoolFlag{Name: "audit", Usage: "write an audit log (one line a request) to .lab/NAME/audit.jsonl"},
-			&cli.GenericFlag{Name: "nodes", Usage: "--nodes[=N]: with N nodes each, 1 by itself, on which Pods run; needs root and some packages", Value: new(optionalCount)},
-			&cli.BoolFlag{Name: "processes", Usage: "a stand-in for a node each: agents run as processes of this machine, other Pods are Running at once"},
+			&cli.GenericFlag{Name: "nodes", Usage: "--nodes[=N]: add N real nodes to each (default 1); needs root and scripts/install-node-packages", Value: new(optionalCount)},
+			&cli.BoolFlag{Name: "processes", Usage: "simulate a node: agents run as local processes, and other Pods are marked Running"},
 		},
 		Action: up,
 	}
 }
 
 func versionFlag() cli.Flag {
-	return &cli.StringFlag{Name: "version", Usage: "Kubernetes line", Value: lab.DefaultVersion}
+	return &cli.StringFlag{Name: "version", Usage: "Kubernetes version", Value: lab.DefaultVersion}
 }
 
 // optionalCount is a flag that may stand without a value.
@@ -53,7 +53,7 @@ func up(c *cli.Context) error {
 	}
 	if nodes > 0 { // before a build that takes minutes
 		if err := lab.CheckNodes(); err != nil {
-			return fmt.Errorf("no nodes on this machine: %w", err)
+			return fmt.Errorf("cannot run nodes on this machine: %w", err)
 		}
 	}
 	root, stateDir, err := place(c)
@@ -145,7 +145,7 @@ func shortPath(path string) string {
 func buildCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "build",
-		Usage: "build the binaries of a Kubernetes line and start nothing",
+		Usage: "Build the Kubernetes binaries without starting them",
 		Flags: []cli.Flag{versionFlag()},
 		Action: commandline.WithoutArguments(func(c *cli.Context) error {
 			root, _, err := place(c)

@@ -14,15 +14,15 @@ import (
 // +kubebuilder:printcolumn:name="BundleDeployments-Ready",type=string,JSONPath=`.status.display.readyClusters`
 // +kubebuilder:printcolumn:name="Status",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].message`
 
-// Bundle is a set of resources and the choice of clusters that they go to. The hub makes a BundleDeployment
-// for each of them.
+// Bundle is a set of resources and the clusters to deploy them to. The hub creates a BundleDeployment for each targeted
+// cluster.
 type Bundle struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// What goes where.
+	// The resources, deployment options and targets.
 	Spec BundleSpec `json:"spec"`
-	// What has arrived.
+	// The rollout status across all targeted clusters.
 	Status BundleStatus `json:"status"`
 }
 
@@ -32,21 +32,20 @@ type BundleSpec struct {
 	BundleDeploymentOptions `json:",inline"`
 	// Stops changes of the bundle from reaching clusters. They become OutOfSync instead.
 	Paused bool `json:"paused,omitempty"`
-	// How many clusters are changed at a time, and in which groups.
+	// How many clusters are updated at a time, and in which partitions.
 	// +nullable
 	RolloutStrategy *RolloutStrategy `json:"rolloutStrategy,omitempty"`
-	// The files that are deployed: manifests, a chart, or what a chart is made with.
+	// The files to deploy: manifests, a Helm chart or a kustomization.
 	// +nullable
 	Resources []BundleResource `json:"resources,omitempty"`
 	// Whether a cluster is customized by the first target that matches it or by all of them, in their order.
 	// +kubebuilder:validation:Enum=FirstMatch;AllMatches
 	// +kubebuilder:default=FirstMatch
 	TargetCustomizationMode TargetCustomizationMode `json:"targetCustomizationMode,omitempty"`
-	// The clusters that get the bundle. The order matters: see targetCustomizationMode.
+	// The clusters to deploy to. The order matters: see targetCustomizationMode.
 	Targets []BundleTarget `json:"targets,omitempty"`
-	// Limits the targets: a cluster that none of these matches never gets the bundle. Without any, there is no
-	// limit. If there are some, as many targets at the end of the list choose clusters, and those before them
-	// only customize.
+	// Restricts the bundle to clusters that match one of these entries. Empty means no restriction. With N restrictions,
+	// the last N targets select clusters, and earlier targets only customize options.
 	TargetRestrictions []BundleTargetRestriction `json:"targetRestrictions,omitempty"`
 	// Bundles that must be in an accepted state on a cluster before this one is deployed there.
 	// +nullable
@@ -54,8 +53,7 @@ type BundleSpec struct {
 	// The identifier of the resources in an OCI registry, when they are stored there.
 	// +nullable
 	ContentsID string `json:"contentsId,omitempty"`
-	// Access to the Helm repository. Its presence means that the agent fetches the chart itself, and resources
-	// are not used.
+	// Access to the Helm repository. If set, the agent fetches the chart itself, and resources are not used.
 	// +nullable
 	HelmOpOptions *BundleHelmOptions `json:"helmOpOptions,omitempty"`
 	// A digest of the Helm values, which are kept in a Secret.
@@ -67,7 +65,7 @@ type BundleResource struct {
 	// The path of the file.
 	// +nullable
 	Name string `json:"name,omitempty"`
-	// The content, encoded as encoding says.
+	// The file content, in the specified encoding.
 	// +nullable
 	Content string `json:"content,omitempty"`
 	// Either empty, for plain text, or base64+gz.
@@ -75,7 +73,7 @@ type BundleResource struct {
 	Encoding string `json:"encoding,omitempty"`
 }
 
-// BundleRef chooses bundles of the same namespace, by name or by labels.
+// BundleRef selects bundles of the same namespace, by name or by labels.
 type BundleRef struct {
 	// The name of a bundle.
 	// +nullable
@@ -83,33 +81,33 @@ type BundleRef struct {
 	// Selects bundles by their labels. It is used when no name is given.
 	// +nullable
 	Selector *metav1.LabelSelector `json:"selector,omitempty"`
-	// The states in which the bundle counts as done. Without any, only Ready does.
+	// The states that satisfy the dependency. Defaults to Ready.
 	// +nullable
 	AcceptedStates []BundleState `json:"acceptedStates,omitempty"`
 }
 
 // BundleHelmOptions is how the agent reaches the Helm repository of a bundle whose chart it fetches itself.
 type BundleHelmOptions struct {
-	// The secret with the credentials of the Helm repository.
+	// The Secret with the credentials of the Helm repository.
 	SecretName string `json:"helmOpSecretName,omitempty"`
-	// Accepts any certificate of the Helm repository.
+	// Skips TLS certificate verification for the Helm repository.
 	InsecureSkipTLSverify bool `json:"helmOpInsecureSkipTLSVerify,omitempty"`
-	// Certificates, in PEM, that the Helm repository is trusted by.
+	// PEM-encoded CA certificates for verifying the Helm repository.
 	// +nullable
 	CABundle []byte `json:"helmOpCABundle,omitempty"`
 }
 
 // BundleStatus is how far a bundle has come.
 type BundleStatus struct {
-	// Ready says, in its message, which clusters are not ready and why.
+	// The bundle's conditions. The message of Ready lists the clusters that are not ready and why.
 	Conditions []genericcondition.GenericCondition `json:"conditions,omitempty"`
-	// How many clusters are in which state.
+	// The number of clusters in each state.
 	Summary BundleSummary `json:"summary,omitempty"`
-	// How many deployments were made in the current pass of the rollout.
+	// The number of BundleDeployments created in the current pass of the rollout.
 	NewlyCreated int `json:"newlyCreated,omitempty"`
 	// How many clusters are not ready.
 	Unavailable int `json:"unavailable"`
-	// How many partitions have more unavailable clusters than they may.
+	// The number of partitions that exceed their maxUnavailable.
 	UnavailablePartitions int `json:"unavailablePartitions"`
 	// How many clusters may be unavailable.
 	MaxUnavailable int `json:"maxUnavailable"`
@@ -117,16 +115,16 @@ type BundleStatus struct {
 	MaxUnavailablePartitions int `json:"maxUnavailablePartitions"`
 	// The partitions of the rollout, in their order.
 	PartitionStatus []PartitionStatus `json:"partitions,omitempty"`
-	// What lists and user interfaces show.
+	// Summary fields for kubectl and user interfaces.
 	Display BundleDisplay `json:"display,omitempty"`
 	// The resources that the bundle's files define, where that is known.
 	// +nullable
 	ResourceKey []ResourceKey `json:"resourceKey,omitempty"`
 	// The reference under which the resources are stored in an OCI registry.
 	OCIReference string `json:"ociReference,omitempty"`
-	// The generation of the spec that this status is about.
+	// The most recently reconciled generation of the spec.
 	ObservedGeneration int64 `json:"observedGeneration"`
-	// A digest of the resources that the current deployments were made from.
+	// A digest of the resources that the current BundleDeployments were created from.
 	ResourcesSHA256Sum string `json:"resourcesSha256Sum,omitempty"`
 	// Which matching targets can exclude a cluster with doNotDeploy: FirstMatch or AnyMatch. The annotation
 	// fleet.cattle.io/do-not-deploy-mode changes it.
@@ -135,7 +133,7 @@ type BundleStatus struct {
 
 // BundleDisplay is a bundle in words.
 type BundleDisplay struct {
-	// Ready clusters of all clusters, as "x/y".
+	// Ready and total clusters, as "x/y".
 	// +nullable
 	ReadyClusters string `json:"readyClusters,omitempty"`
 	// The worst state that the bundle has on a cluster.

@@ -15,15 +15,15 @@ import (
 // +kubebuilder:printcolumn:name="Monitored",type=string,JSONPath=`.status.display.monitored`
 // +kubebuilder:printcolumn:name="Status",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].message`
 
-// BundleDeployment is a bundle on one cluster. It lives in the cluster's namespace, where that cluster's
-// agent reads it and reports back.
+// BundleDeployment is a bundle assigned to one cluster. It is stored in the cluster's namespace on the hub, where the
+// agent reads it and reports status.
 type BundleDeployment struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// What the agent is to deploy.
+	// The desired state for the agent to deploy.
 	Spec BundleDeploymentSpec `json:"spec,omitempty"`
-	// What the agent has deployed.
+	// The state reported by the agent.
 	Status BundleDeploymentStatus `json:"status,omitempty"`
 }
 
@@ -31,25 +31,24 @@ type BundleDeployment struct {
 type BundleDeploymentSpec struct {
 	// Keeps the agent from applying changes.
 	Paused bool `json:"paused,omitempty"`
-	// The options of the version that waits for its turn in the rollout.
+	// The options of the staged version, which has not been rolled out yet.
 	StagedOptions BundleDeploymentOptions `json:"stagedOptions,omitempty"`
-	// The identifier of the version that waits for its turn in the rollout.
+	// The identifier of the staged version, which has not been rolled out yet.
 	// +nullable
 	StagedDeploymentID string `json:"stagedDeploymentID,omitempty"`
-	// The options of the version that the agent is to deploy.
+	// The options of the version that the agent should deploy.
 	Options BundleDeploymentOptions `json:"options,omitempty"`
-	// The identifier of the version that the agent is to deploy: the name of its content and a digest of its
-	// options.
+	// The identifier of the version that the agent should deploy: the name of its content and a digest of its options.
 	// +nullable
 	DeploymentID string `json:"deploymentID,omitempty"`
 	// Bundles that must be in an accepted state on this cluster first.
 	// +nullable
 	DependsOn []BundleRef `json:"dependsOn,omitempty"`
-	// What the agent does about changes that others make to the resources.
+	// Drift correction: how the agent handles changes made outside Fleet.
 	CorrectDrift *CorrectDrift `json:"correctDrift,omitempty"`
 	// The content is in an OCI registry.
 	OCIContents bool `json:"ociContents,omitempty"`
-	// Access to the Helm repository. Its presence means that the agent fetches the chart itself.
+	// Access to the Helm repository. If set, the agent fetches the chart itself.
 	HelmChartOptions *BundleHelmOptions `json:"helmChartOptions,omitempty"`
 	// A digest of the Helm values, which are kept in a Secret.
 	// +nullable
@@ -58,17 +57,17 @@ type BundleDeploymentSpec struct {
 	DownstreamResourcesGeneration int64 `json:"downstreamResourcesGeneration,omitempty"`
 	// The cluster is outside its schedule, and the agent applies nothing.
 	OffSchedule bool `json:"offSchedule,omitempty"`
-	// The Secret with the Helm values is not there yet, and the agent waits for it.
+	// The agent is waiting for the Helm values Secret to be created.
 	WaitingForValues bool `json:"waitingForValues,omitempty"`
 }
 
 // BundleDeploymentStatus is what an agent reports about one bundle.
 type BundleDeploymentStatus struct {
-	// Installed, Deployed, Monitored and Ready.
+	// The conditions Installed, Deployed, Monitored and Ready.
 	// +nullable
 	// +kubebuilder:validation:MaxItems=64
 	Conditions []genericcondition.GenericCondition `json:"conditions,omitempty"`
-	// The identifier of the version that was applied last.
+	// The identifier of the version that was last applied.
 	// +nullable
 	// +kubebuilder:validation:MaxLength=1024
 	AppliedDeploymentID string `json:"appliedDeploymentID,omitempty"`
@@ -88,23 +87,23 @@ type BundleDeploymentStatus struct {
 	// +nullable
 	// +kubebuilder:validation:MaxItems=100
 	ModifiedStatus []ModifiedStatus `json:"modifiedStatus,omitempty"`
-	// There are more such resources than the lists hold.
+	// The lists of non-ready or modified resources are truncated.
 	IncompleteState bool `json:"incompleteState,omitempty"`
-	// What lists and user interfaces show.
+	// Summary fields for kubectl and user interfaces.
 	// +nullable
 	Display BundleDeploymentDisplay `json:"display,omitempty"`
-	// The forceSyncGeneration that was applied last.
+	// The forceSyncGeneration that was last applied.
 	// +nullable
 	SyncGeneration *int64 `json:"syncGeneration,omitempty"`
 	// The resources of the release that exist on the cluster.
 	// +nullable
 	// +kubebuilder:validation:MaxItems=10000
 	Resources []BundleDeploymentResource `json:"resources,omitempty"`
-	// How many resources are in which state.
+	// The number of resources in each state.
 	ResourceCounts ResourceCounts `json:"resourceCounts,omitempty"`
-	// The downstreamResourcesGeneration that was applied last.
+	// The downstreamResourcesGeneration that was last applied.
 	DownstreamResourcesGeneration int64 `json:"downstreamResourcesGeneration,omitempty"`
-	// A hash of the helm.valuesFrom data that was applied last. The agent redeploys the bundle when that data changes.
+	// A hash of the helm.valuesFrom data that was last applied. The agent redeploys the bundle when that data changes.
 	// +kubebuilder:validation:MaxLength=256
 	ValuesFromHash string `json:"valuesFromHash,omitempty"`
 	// What the last deployment skipped, such as files that are not Kubernetes manifests.
@@ -123,7 +122,7 @@ type BundleDeploymentDisplay struct {
 	// +nullable
 	// +kubebuilder:validation:MaxLength=65536
 	Monitored string `json:"monitored,omitempty"`
-	// Its state.
+	// The state of the BundleDeployment.
 	// +nullable
 	// +kubebuilder:validation:MaxLength=256
 	State string `json:"state,omitempty"`

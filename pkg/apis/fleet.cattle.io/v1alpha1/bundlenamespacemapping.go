@@ -14,10 +14,10 @@ type BundleNamespaceMapping struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// Selects bundles of this namespace by their labels. Without it, none.
+	// Selects bundles in this namespace by label. If unset, none are selected.
 	// +nullable
 	BundleSelector *metav1.LabelSelector `json:"bundleSelector,omitempty"`
-	// Selects namespaces by their labels. Their clusters may be targeted. Without it, none.
+	// Selects, by label, the namespaces whose clusters can be targeted. If unset, none are selected.
 	// +nullable
 	NamespaceSelector *metav1.LabelSelector `json:"namespaceSelector,omitempty"`
 }

@@ -4,11 +4,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// BundleTarget chooses clusters and changes the bundle's options for them. If several criteria are given, a
-// cluster must match all of them; without any, none matches.
+// BundleTarget selects clusters and changes the bundle's options for them. If several criteria are given, a cluster
+// must match all of them; without any, none matches.
 type BundleTarget struct {
 	BundleDeploymentOptions `json:",inline"`
-	// A name for people. One is made if none is given.
+	// A display name. Generated if empty.
 	Name string `json:"name,omitempty"`
 	// The name of a Cluster, or its label management.cattle.io/cluster-display-name.
 	// +nullable
@@ -22,19 +22,19 @@ type BundleTarget struct {
 	// Selects ClusterGroups by their labels.
 	// +nullable
 	ClusterGroupSelector *metav1.LabelSelector `json:"clusterGroupSelector,omitempty"`
-	// Keeps the bundle from the clusters that match.
+	// Excludes the matching clusters from deployment.
 	DoNotDeploy bool `json:"doNotDeploy,omitempty"`
-	// The labels of the release's namespace. The whole set: others are removed.
+	// The labels of the release's namespace. Any others are removed.
 	// +nullable
 	NamespaceLabels map[string]string `json:"namespaceLabels,omitempty"`
-	// The annotations of the release's namespace. The whole set: others are removed.
+	// The annotations of the release's namespace. Any others are removed.
 	// +nullable
 	NamespaceAnnotations map[string]string `json:"namespaceAnnotations,omitempty"`
 }
 
 // BundleTargetRestriction allows clusters as targets, by the same criteria as BundleTarget.
 type BundleTargetRestriction struct {
-	// A name for people. It has no effect.
+	// A display name. It does not affect targeting.
 	// +nullable
 	Name string `json:"name,omitempty"`
 	// The name of a Cluster, or its label management.cattle.io/cluster-display-name.

@@ -14,14 +14,14 @@ import (
 // +kubebuilder:printcolumn:name="Last-Seen",type=string,JSONPath=`.status.agent.lastSeen`
 // +kubebuilder:printcolumn:name="Status",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].message`
 
-// Cluster is a Kubernetes cluster that is managed, or is to be.
+// Cluster is a downstream Kubernetes cluster that is registered with the hub, or waiting to be.
 type Cluster struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
 	// How the cluster is reached and how its agent runs.
 	Spec ClusterSpec `json:"spec,omitempty"`
-	// How the cluster is.
+	// The observed state of the cluster.
 	Status ClusterStatus `json:"status,omitempty"`
 }
 
@@ -29,17 +29,16 @@ type Cluster struct {
 type ClusterSpec struct {
 	// Stops changes of bundles from reaching the cluster.
 	Paused bool `json:"paused,omitempty"`
-	// Identifies the cluster when its agent registers. One is made if none is given.
+	// Identifies the cluster when its agent registers. Generated if empty.
 	// +nullable
 	ClientID string `json:"clientID,omitempty"`
-	// The secret with a kubeconfig of the cluster, which the hub installs the agent with. Empty if the agent is
-	// installed there by other means and registers by itself.
+	// The Secret with a kubeconfig that the hub uses to install the agent. Leave empty for agent-initiated registration.
 	// +nullable
 	KubeConfigSecret string `json:"kubeConfigSecret,omitempty"`
-	// The namespace of that secret. It is the Cluster's own if empty.
+	// The namespace of kubeConfigSecret. Defaults to the Cluster's namespace.
 	// +nullable
 	KubeConfigSecretNamespace string `json:"kubeConfigSecretNamespace,omitempty"`
-	// Deploys the agent again whenever it changes.
+	// Change this value to redeploy the agent.
 	RedeployAgentGeneration int64 `json:"redeployAgentGeneration,omitempty"`
 	// Environment variables that are added to those of the agent. Their order is kept.
 	// +nullable
@@ -47,7 +46,7 @@ type ClusterSpec struct {
 	// The namespace of the agent on the cluster.
 	// +nullable
 	AgentNamespace string `json:"agentNamespace,omitempty"`
-	// A registry that is put before the names of images.
+	// A registry to prefix image names with.
 	// +nullable
 	PrivateRepoURL string `json:"privateRepoURL,omitempty"`
 	// Values for templates in Helm values, as .ClusterValues.
@@ -59,33 +58,31 @@ type ClusterSpec struct {
 	// Replaces the affinity of the agent.
 	// +nullable
 	AgentAffinity *corev1.Affinity `json:"agentAffinity,omitempty"`
-	// Resources that the agent requests and may use.
+	// Resource requests and limits of the agent.
 	// +nullable
 	AgentResources *corev1.ResourceRequirements `json:"agentResources,omitempty"`
-	// Runs the agent in the network of its node.
+	// Runs the agent in the host network.
 	// +nullable
 	HostNetwork *bool `json:"hostNetwork,omitempty"`
-	// A priority class and a disruption budget for the agent.
+	// A PriorityClass and a PodDisruptionBudget for the agent.
 	// +nullable
 	AgentSchedulingCustomization *AgentSchedulingCustomization `json:"agentSchedulingCustomization,omitempty"`
 	// Secrets for pulling the agent's image. An empty list means none; without a list the hub's own are used.
 	// +nullable
 	AgentPullSecrets *[]corev1.LocalObjectReference `json:"agentPullSecrets,omitempty"`
-	// Takes the cluster's access to the hub away and keeps it away, until this is false again. Its agent can
-	// neither connect nor register anew.
+	// Revokes the cluster's access to the hub. While true, its agent can neither connect nor register again.
 	Revoked bool `json:"revoked,omitempty"`
-	// What happens to the bundles on the cluster when this object is deleted: keep leaves them there, remove
-	// uninstalls them first, for as long as the hub is configured to wait for that. Empty means what the hub is
-	// configured to do.
+	// What happens to deployed bundles when this Cluster is deleted: keep leaves them installed, and remove uninstalls
+	// them first, waiting up to the hub's clusterOnDeleteTimeout. Defaults to the hub's clusterOnDelete.
 	// +kubebuilder:validation:Enum="";keep;remove
 	OnDelete string `json:"onDelete,omitempty"`
 }
 
 // AgentSchedulingCustomization is what makes it harder to evict the agent.
 type AgentSchedulingCustomization struct {
-	// A priority class that is made for the agent.
+	// A PriorityClass to create for the agent.
 	PriorityClass *PriorityClassSpec `json:"priorityClass,omitempty"`
-	// A disruption budget that is made for the agent.
+	// A PodDisruptionBudget to create for the agent.
 	PodDisruptionBudget *PodDisruptionBudgetSpec `json:"podDisruptionBudget,omitempty"`
 }
 
@@ -99,7 +96,7 @@ type PriorityClassSpec struct {
 
 // PodDisruptionBudgetSpec is the disruption budget of an agent. Only one of the two fields may be set.
 type PodDisruptionBudgetSpec struct {
-	// How many pods must stay: a number, or a percentage.
+	// How many pods must remain available: a number, or a percentage.
 	MinAvailable string `json:"minAvailable,omitempty"`
 	// How many pods may be evicted: a number, or a percentage.
 	MaxUnavailable string `json:"maxUnavailable,omitempty"`

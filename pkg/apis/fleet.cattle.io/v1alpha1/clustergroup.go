@@ -22,7 +22,7 @@ type ClusterGroup struct {
 
 	// Which clusters belong to it.
 	Spec ClusterGroupSpec `json:"spec"`
-	// How they are.
+	// The aggregated status of the group's clusters.
 	Status ClusterGroupStatus `json:"status"`
 }
 
@@ -35,29 +35,29 @@ type ClusterGroupSpec struct {
 
 // ClusterGroupStatus is how the clusters of a group are.
 type ClusterGroupStatus struct {
-	// How many clusters there are.
+	// The number of clusters.
 	ClusterCount int `json:"clusterCount"`
-	// How many of them are not ready.
+	// The number of clusters that are not ready.
 	NonReadyClusterCount int `json:"nonReadyClusterCount"`
 	// Names of clusters that are not ready, at most ten.
 	// +nullable
 	NonReadyClusters []string `json:"nonReadyClusters,omitempty"`
-	// Processed and Ready.
+	// The conditions Processed and Ready.
 	Conditions []genericcondition.GenericCondition `json:"conditions,omitempty"`
-	// How many bundles of these clusters are in which state.
+	// The number of bundles of these clusters in each state.
 	Summary BundleSummary `json:"summary,omitempty"`
-	// What lists and user interfaces show.
+	// Summary fields for kubectl and user interfaces.
 	Display ClusterGroupDisplay `json:"display,omitempty"`
-	// How many resources on these clusters are in which state.
+	// The number of resources on these clusters in each state.
 	ResourceCounts ResourceCounts `json:"resourceCounts,omitempty"`
 }
 
 // ClusterGroupDisplay is a group of clusters in words.
 type ClusterGroupDisplay struct {
-	// Ready clusters of all clusters, as "x/y", and names of those that are not.
+	// Ready and total clusters, as "x/y", and names of those that are not.
 	// +nullable
 	ReadyClusters string `json:"readyClusters,omitempty"`
-	// Ready bundles of all bundles, as "x/y".
+	// Ready and total bundles, as "x/y".
 	// +nullable
 	ReadyBundles string `json:"readyBundles,omitempty"`
 	// The worst state of a bundle.

@@ -15,15 +15,15 @@ import (
 // +kubebuilder:printcolumn:name="Cluster-Name",type=string,JSONPath=`.status.clusterName`
 // +kubebuilder:printcolumn:name="Labels",type=string,JSONPath=`.spec.clusterLabels`
 
-// ClusterRegistration is an agent's request to register its cluster. The agent makes it with the account of a
-// ClusterRegistrationToken; the hub answers with an account of the cluster's own.
+// ClusterRegistration is an agent's request to register its cluster. The agent creates it using the ServiceAccount of a
+// ClusterRegistrationToken, and the hub responds with a credential for that cluster alone.
 type ClusterRegistration struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// What the agent says. Nothing in it is to be believed unless it is proved.
+	// The agent's claims. They are untrusted until verified.
 	Spec ClusterRegistrationSpec `json:"spec,omitempty"`
-	// What the hub has made of it.
+	// The hub's decision and the credentials it issued.
 	Status ClusterRegistrationStatus `json:"status,omitempty"`
 }
 
@@ -34,24 +34,24 @@ type ClusterRegistrationSpec struct {
 	// +nullable
 	// +kubebuilder:validation:MaxLength=1024
 	ClientID string `json:"clientID,omitempty"`
-	// Chosen by the agent, and part of the name of the secret with its credential.
+	// Chosen by the agent, and part of the name of the Secret with its credential.
 	// +nullable
 	// +kubebuilder:validation:MaxLength=512
 	ClientRandom string `json:"clientRandom,omitempty"`
-	// Labels for the Cluster, if the request leads to a new one.
+	// Labels for the Cluster, if the request creates one.
 	// +nullable
 	// +kubebuilder:validation:MaxProperties=256
-	// +kubebuilder:validation:XValidation:rule="self.all(key, size(key) <= 1268 && size(self[key]) <= 252)",message="a key may have 1268 characters and a value 252"
+	// +kubebuilder:validation:XValidation:rule="self.all(key, size(key) <= 1268 && size(self[key]) <= 252)",message="keys must be at most 1268 characters and values at most 252"
 	ClusterLabels map[string]string `json:"clusterLabels,omitempty"`
-	// What the cluster is bound to, if the request is granted.
+	// The identity that the Cluster is bound to if the request is granted.
 	Identity *RegistrationIdentity `json:"identity,omitempty"`
-	// The agent that asks, and the options that it was installed with.
+	// The version and installation options of the requesting agent.
 	Agent *RegistrationAgent `json:"agent,omitempty"`
 }
 
 // RegistrationIdentity is what a cluster is bound to when it registers.
 type RegistrationIdentity struct {
-	// The agent's public key. The credential is sealed to it, so that only this agent can read it.
+	// The agent's public key. The credential is encrypted with it, so that only this agent can read it.
 	// +kubebuilder:validation:MaxLength=256
 	PublicKey string `json:"publicKey,omitempty"`
 	// The UID of the namespace kube-system of the agent's cluster.
@@ -67,25 +67,24 @@ type RegistrationAgent struct {
 	// The version of the agent.
 	// +kubebuilder:validation:MaxLength=512
 	Version string `json:"version,omitempty"`
-	// The options that the agent was installed with. A new Cluster takes them over, so that it keeps running as
-	// it does.
+	// The options that the agent was installed with. They are copied to a new Cluster so that the agent keeps them.
 	Options *AgentOptions `json:"options,omitempty"`
 }
 
 // AgentOptions are the options that an agent was installed with. They become the fields of the same meaning
 // in the spec of a new Cluster.
 type AgentOptions struct {
-	// Environment variables beyond those that every agent has.
+	// Additional environment variables of the agent.
 	// +kubebuilder:validation:MaxItems=2048
 	EnvVars []corev1.EnvVar `json:"envVars,omitempty"`
-	// Tolerations beyond those that every agent has.
+	// Additional tolerations of the agent.
 	// +kubebuilder:validation:MaxItems=16384
 	Tolerations []corev1.Toleration `json:"tolerations,omitempty"`
-	// The agent's affinity, if it is not the usual one.
+	// The agent's affinity, if it differs from the default.
 	Affinity *corev1.Affinity `json:"affinity,omitempty"`
-	// Resources that the agent requests and may use.
+	// Resource requests and limits of the agent.
 	Resources *corev1.ResourceRequirements `json:"resources,omitempty"`
-	// Whether the agent runs in the network of its node.
+	// Whether the agent runs in the host network.
 	HostNetwork *bool `json:"hostNetwork,omitempty"`
 	// Secrets for pulling the agent's image.
 	// +kubebuilder:validation:MaxItems=16384
@@ -99,46 +98,46 @@ type ClusterRegistrationStatus struct {
 	ClusterName string `json:"clusterName,omitempty"`
 	// The request was granted.
 	Granted bool `json:"granted,omitempty"`
-	// Granted, CredentialReady and CredentialUsed. Their messages say what is awaited.
+	// The conditions Granted, CredentialReady and CredentialUsed. Their messages report what is pending.
 	Conditions []genericcondition.GenericCondition `json:"conditions,omitempty"`
-	// What a person has decided about a request that is not granted by itself.
+	// An administrator's decision on a request that is not granted automatically.
 	Approval *RegistrationApproval `json:"approval,omitempty"`
-	// The credentials that were made for the agent and may still be in use, the newest last.
+	// The credentials issued to the agent that may still be in use, newest last.
 	// +kubebuilder:validation:MaxItems=4
 	Credentials []CredentialRecord `json:"credentials,omitempty"`
 }
 
 // RegistrationApproval is what a person has decided about a request.
 type RegistrationApproval struct {
-	// Approve grants the request. Replace grants it and binds the cluster to the new identity, which ends the
-	// access of the old one. Deny refuses it.
+	// Approve grants the request. Replace grants it and binds the cluster to the new identity, which revokes the old one.
+	// Deny refuses it.
 	// +kubebuilder:validation:Enum=approve;replace;deny
 	Decision string `json:"decision,omitempty"`
-	// Who decided.
+	// The user who made the decision.
 	// +kubebuilder:validation:MaxLength=1024
 	By string `json:"by,omitempty"`
-	// Why, in that person's words.
+	// The reason given for the decision.
 	// +kubebuilder:validation:MaxLength=4096
 	Reason string `json:"reason,omitempty"`
-	// When.
+	// When the decision was made.
 	Time *metav1.Time `json:"time,omitempty"`
 }
 
-// CredentialRecord is a credential that was made for an agent, without the credential.
+// CredentialRecord describes a credential issued to an agent. It does not contain the credential.
 type CredentialRecord struct {
-	// The first 16 hexadecimal digits of the token's SHA-256. The agent's heartbeat shows the same of the token
-	// that it uses.
+	// The first 16 hexadecimal digits of the token's SHA-256. The agent's heartbeat reports the same digest for the token
+	// in use.
 	// +kubebuilder:validation:MaxLength=16
 	// +kubebuilder:validation:Pattern=`^[0-9a-f]*$`
 	Digest string `json:"digest,omitempty"`
-	// The UID of the service account that the token belongs to.
+	// The UID of the ServiceAccount that the token belongs to.
 	AccountUID string `json:"accountUID,omitempty"`
-	// TokenRequest for a token that ends and is renewed, Secret for one that does not end.
+	// TokenRequest for a token that expires and is renewed, Secret for one that never expires.
 	// +kubebuilder:validation:Enum=TokenRequest;Secret
 	Type string `json:"type,omitempty"`
-	// When the token was made.
+	// When the token was issued.
 	Issued *metav1.Time `json:"issued,omitempty"`
-	// When the token ends. Empty if it does not.
+	// When the token expires. Empty if it does not.
 	Expires *metav1.Time `json:"expires,omitempty"`
 	// The agent has been seen to use the token.
 	Used bool `json:"used,omitempty"`

@@ -13,60 +13,59 @@ import (
 // +kubebuilder:subresource:status
 // +kubebuilder:printcolumn:name="Secret-Name",type=string,JSONPath=`.status.secretName`
 
-// ClusterRegistrationToken lets agents register clusters in its namespace. The secret of the same name holds
-// the values that the agent's chart needs for it.
+// ClusterRegistrationToken lets agents register clusters in its namespace. The Secret of the same name holds the values
+// that the agent's chart needs for it.
 type ClusterRegistrationToken struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// How long and for whom the token is good.
+	// The token's lifetime and restrictions.
 	Spec ClusterRegistrationTokenSpec `json:"spec,omitempty"`
-	// Where the token's secret is and when it ends.
+	// The token's Secret, expiry and usage.
 	Status ClusterRegistrationTokenStatus `json:"status,omitempty"`
 }
 
 // ClusterRegistrationTokenSpec is how long and for whom a token is good.
 type ClusterRegistrationTokenSpec struct {
-	// How long after its creation the token ends. It does not end if this is empty or 0.
+	// The token's lifetime from its creation. If empty or 0, it never expires.
 	// +kubebuilder:validation:Type=string
 	// +nullable
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=32
 	// +kubebuilder:validation:XValidation:rule="self == '0' || (self.matches('^(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µs|ms|s|m|h))+$') && duration(self) <= duration('2562047h'))",message="must be \"0\" or a sequence of numbers with units (ns, us, µs, ms, s, m, h), at most 2562047h"
 	TTL *metav1.Duration `json:"ttl,omitempty"`
-	// How many requests are granted with the token. If this is empty, registration.maxUses of
-	// the hub's configuration is the limit, if that is set. A request counts when the hub
-	// decides to grant it, before its Cluster is made, and stays counted when it is gone.
+	// The maximum number of requests granted with the token. Defaults to the hub's registration.maxUses, if set. A request
+	// counts once the hub decides to grant it, before its Cluster is created, and still counts after it is deleted.
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=1000
 	MaxUses *int32 `json:"maxUses,omitempty"`
 	// The only Cluster that can be registered with the token.
 	// +kubebuilder:validation:MaxLength=253
-	// +kubebuilder:validation:XValidation:rule="self == '' || self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')",message="must be a name that a Cluster can have: lower case letters, digits, '-' and '.'"
+	// +kubebuilder:validation:XValidation:rule="self == '' || self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')",message="must be a valid Cluster name: lower case letters, digits, '-' and '.'"
 	ClusterName string `json:"clusterName,omitempty"`
-	// The only client IDs that can be registered with the token. There is no limit without any.
+	// The only client IDs that can be registered with the token. Empty means no restriction.
 	ClientIDs []string `json:"clientIDs,omitempty"`
-	// Keys of labels that requests may give to a new Cluster. If this is absent, all keys are allowed but those
-	// that are reserved; if it is empty, none is.
+	// Label keys that requests may set on a new Cluster. If unset, all unreserved keys are allowed; an empty list allows
+	// none.
 	AllowedLabels *[]string `json:"allowedLabels,omitempty"`
-	// Requests wait until a person approves them, with `fleet registration approve`.
+	// Requires manual approval of each request with `fleet registration approve`.
 	RequireApproval bool `json:"requireApproval,omitempty"`
 }
 
 // ClusterRegistrationTokenStatus is what has become of a token.
 type ClusterRegistrationTokenStatus struct {
-	// When the token ends. Empty if it does not.
+	// When the token expires. Empty if it does not.
 	Expires *metav1.Time `json:"expires,omitempty"`
-	// The secret with the values for the agent's chart, once it can be used.
+	// The Secret with the values for the agent's chart, once it can be used.
 	// +nullable
 	SecretName string `json:"secretName,omitempty"`
 	// How many requests were granted with the token. Counted only for a token with a limit.
 	Uses int32 `json:"uses,omitempty"`
-	// The UIDs of these requests.
+	// The UIDs of the requests granted with the token.
 	// +listType=set
 	// +kubebuilder:validation:MaxItems=1000
 	// +kubebuilder:validation:items:MaxLength=64
 	UsedBy []string `json:"usedBy,omitempty"`
-	// Ready, ProvenanceEnforced and RequestsAccepted.
+	// The conditions Ready, ProvenanceEnforced and RequestsAccepted.
 	Conditions []genericcondition.GenericCondition `json:"conditions,omitempty"`
 }

@@ -11,8 +11,8 @@ import (
 // +kubebuilder:resource:path=contents,scope=Cluster
 // +kubebuilder:subresource:status
 
-// Content is the resources of a bundle, compressed. Its name is a digest of what it holds, and whoever knows
-// the name may read it.
+// Content holds the compressed resources of a bundle. Its name is a digest of the data, and any agent that knows the
+// name can read it.
 type Content struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
@@ -22,12 +22,12 @@ type Content struct {
 	Content []byte `json:"content,omitempty"`
 	// The SHA-256 of the content.
 	SHA256Sum string `json:"sha256sum,omitempty"`
-	// Who needs the content.
+	// The usage of the Content.
 	Status ContentStatus `json:"status,omitempty"`
 }
 
 // ContentStatus is who needs a content.
 type ContentStatus struct {
-	// How many bundle deployments refer to the content.
+	// How many BundleDeployments refer to the content.
 	ReferenceCount int `json:"referenceCount,omitempty"`
 }

@@ -14,14 +14,14 @@ import (
 // +kubebuilder:printcolumn:name="BundleDeployments-Ready",type=string,JSONPath=`.status.display.readyBundleDeployments`
 // +kubebuilder:printcolumn:name="Status",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].message`
 
-// GitRepo is a Git repository that bundles are made from.
+// GitRepo is a Git repository that bundles are built from.
 type GitRepo struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// Which repository, which part of it, and for which clusters.
+	// The repository, paths and target clusters.
 	Spec GitRepoSpec `json:"spec,omitempty"`
-	// What has come of it.
+	// The sync and deployment status.
 	Status GitRepoStatus `json:"status,omitempty"`
 }
 
@@ -40,42 +40,41 @@ type GitRepoSpec struct {
 	// The namespace of all resources. Cluster-scoped resources are then refused.
 	// +nullable
 	TargetNamespace string `json:"targetNamespace,omitempty"`
-	// The secret with the credentials of the repository.
+	// The Secret with the credentials of the repository.
 	// +nullable
 	ClientSecretName string `json:"clientSecretName,omitempty"`
-	// The secret with the credentials of Helm repositories that bundles refer to.
+	// The Secret with the credentials of Helm repositories that bundles refer to.
 	// +nullable
 	HelmSecretName string `json:"helmSecretName,omitempty"`
-	// The secret with credentials of Helm repositories for each path.
+	// The Secret with credentials of Helm repositories for each path.
 	// +nullable
 	HelmSecretNameForPaths string `json:"helmSecretNameForPaths,omitempty"`
-	// The Helm repositories that get those credentials, as a regular expression for their URLs. Without it, none
-	// does.
+	// A regular expression for the Helm repository URLs that receive the Helm credentials. If empty, they are never sent.
 	// +nullable
 	HelmRepoURLRegex string `json:"helmRepoURLRegex,omitempty"`
-	// Certificates, in PEM, that the repository is trusted by.
+	// PEM-encoded CA certificates for verifying the repository.
 	// +nullable
 	CABundle []byte `json:"caBundle,omitempty"`
-	// Accepts any certificate of the repository.
+	// Skips TLS certificate verification for the repository.
 	InsecureSkipTLSverify bool `json:"insecureSkipTLSVerify,omitempty"`
-	// The directories that bundles are made from. Without any, it is the root of the repository.
+	// The directories to build bundles from. Defaults to the repository root.
 	// +nullable
 	Paths []string `json:"paths,omitempty"`
 	// Stops changes of the repository from reaching bundles.
 	Paused bool `json:"paused,omitempty"`
-	// The service account on whose behalf the bundles are deployed.
+	// The ServiceAccount used to deploy the bundles.
 	// +nullable
 	ServiceAccount string `json:"serviceAccount,omitempty"`
 	// The clusters that get the bundles.
 	Targets []GitTarget `json:"targets,omitempty"`
-	// How often the repository is asked for changes.
+	// How often the repository is polled for changes.
 	// +kubebuilder:validation:Type=string
 	// +nullable
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=32
 	// +kubebuilder:validation:XValidation:rule="self == '0' || (self.matches('^(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µs|ms|s|m|h))+$') && duration(self) <= duration('2562047h'))",message="must be \"0\" or a sequence of numbers with units (ns, us, µs, ms, s, m, h), at most 2562047h"
 	PollingInterval *metav1.Duration `json:"pollingInterval,omitempty"`
-	// Reads the repository again whenever it changes.
+	// Change this value to force a sync.
 	ForceSyncGeneration int64 `json:"forceSyncGeneration,omitempty"`
 	// How often results of image scans are committed.
 	// +kubebuilder:validation:Type=string
@@ -89,31 +88,31 @@ type GitRepoSpec struct {
 	KeepResources bool `json:"keepResources,omitempty"`
 	// Removes the namespaces of the releases when the repository is removed.
 	DeleteNamespace bool `json:"deleteNamespace,omitempty"`
-	// What is done about changes that others make to the resources.
+	// Drift correction: how changes made outside Fleet are handled.
 	CorrectDrift *CorrectDrift `json:"correctDrift,omitempty"`
-	// Does not ask the repository for changes. Only webhooks announce them then.
+	// Disables polling, so that only webhooks report new commits.
 	DisablePolling bool `json:"disablePolling,omitempty"`
-	// The secret with the address and credentials of an OCI registry that stores the bundles.
+	// The Secret with the address and credentials of an OCI registry that stores the bundles.
 	OCIRegistrySecret string `json:"ociRegistrySecret,omitempty"`
-	// The secret that webhooks for this repository are verified with.
+	// The Secret that webhooks for this repository are verified with.
 	WebhookSecret string `json:"webhookSecret,omitempty"`
-	// Bundles that are made from a directory and a file of options, instead of paths.
+	// Bundles that are built from a directory and a file of options, instead of paths.
 	Bundles []BundlePath `json:"bundles,omitempty"`
 }
 
-// BundlePath is a directory that a bundle is made from.
+// BundlePath is a directory that a bundle is built from.
 type BundlePath struct {
 	// The directory.
 	Base string `json:"base,omitempty"`
-	// The file of options, relative to the directory. It is fleet.yaml if empty.
+	// The options file, relative to the directory. Defaults to fleet.yaml.
 	// +nullable
 	Options string `json:"options,omitempty"`
 }
 
-// GitTarget chooses clusters. If several criteria are given, a cluster must match all of them; without any,
-// none matches.
+// GitTarget selects clusters. If several criteria are given, a cluster must match all of them; without any, none
+// matches.
 type GitTarget struct {
-	// A name for people. It has no effect.
+	// A display name. It does not affect targeting.
 	// +nullable
 	Name string `json:"name,omitempty"`
 	// The name of a Cluster, or its label management.cattle.io/cluster-display-name.
@@ -143,23 +142,23 @@ type CommitSpec struct {
 // GitRepoStatus is what has come of a repository.
 type GitRepoStatus struct {
 	StatusBase `json:",inline"`
-	// The generation of the spec that this status is about.
+	// The most recently reconciled generation of the spec.
 	ObservedGeneration int64 `json:"observedGeneration"`
-	// The forceSyncGeneration that was read last.
+	// The forceSyncGeneration that was last read.
 	UpdateGeneration int64 `json:"updateGeneration,omitempty"`
-	// The commit that the bundles were made from.
+	// The commit that the bundles were built from.
 	Commit string `json:"commit,omitempty"`
 	// The commit that a webhook announced last.
 	WebhookCommit string `json:"webhookCommit,omitempty"`
 	// When a webhook announced it.
 	LastWebhookTime metav1.Time `json:"lastWebhookTime,omitempty"`
-	// The commit that was found last by asking the repository.
+	// The latest commit found by polling.
 	PollingCommit string `json:"pollingCommit,omitempty"`
-	// The state of the job that makes the bundles.
+	// The state of the sync that creates the bundles.
 	GitJobStatus string `json:"gitJobStatus,omitempty"`
 	// When results of image scans were committed last.
 	LastSyncedImageScanTime metav1.Time `json:"lastSyncedImageScanTime,omitempty"`
-	// When the repository was asked for changes last.
+	// When the repository was last polled.
 	LastPollingTime metav1.Time `json:"lastPollingTriggered,omitempty"`
 	// A digest of the inputs of the last successful sync.
 	SyncedInputs string `json:"syncedInputs,omitempty"`

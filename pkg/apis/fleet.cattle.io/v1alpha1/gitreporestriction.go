@@ -11,25 +11,24 @@ import (
 // +kubebuilder:printcolumn:name="Default-ServiceAccount",type=string,JSONPath=`.defaultServiceAccount`
 // +kubebuilder:printcolumn:name="Allowed-ServiceAccounts",type=string,JSONPath=`.allowedServiceAccounts`
 
-// GitRepoRestriction limits what GitRepos of its namespace may ask for, and says what they get if they ask
-// for nothing.
+// GitRepoRestriction sets restrictions and defaults for the GitRepos in its namespace.
 type GitRepoRestriction struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// The service account of GitRepos that name none.
+	// The default ServiceAccount for GitRepos.
 	// +nullable
 	DefaultServiceAccount string `json:"defaultServiceAccount,omitempty"`
-	// The service accounts that may be named.
+	// The ServiceAccounts that are allowed.
 	// +nullable
 	AllowedServiceAccounts []string `json:"allowedServiceAccounts,omitempty"`
 	// Regular expressions for the URLs that may be used.
 	// +nullable
 	AllowedRepoPatterns []string `json:"allowedRepoPatterns,omitempty"`
-	// The secret with credentials of GitRepos that name none.
+	// The default Secret with credentials for GitRepos.
 	// +nullable
 	DefaultClientSecretName string `json:"defaultClientSecretName,omitempty"`
-	// The secrets with credentials that may be named.
+	// The Secrets with credentials that are allowed.
 	// +nullable
 	AllowedClientSecretNames []string `json:"allowedClientSecretNames,omitempty"`
 	// The namespaces that may be deployed to. GitRepos must then name one.

@@ -15,14 +15,14 @@ import (
 // +kubebuilder:printcolumn:name="BundleDeployments-Ready",type=string,JSONPath=`.status.display.readyBundleDeployments`
 // +kubebuilder:printcolumn:name="Status",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].message`
 
-// HelmOp is a Helm chart in a repository that a bundle is made from.
+// HelmOp is a Helm chart in a repository that a bundle is built from.
 type HelmOp struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
 	// Which chart, and for which clusters.
 	Spec HelmOpSpec `json:"spec,omitempty"`
-	// What has come of it.
+	// The sync and deployment status.
 	Status HelmOpStatus `json:"status,omitempty"`
 }
 
@@ -32,24 +32,24 @@ type HelmOpSpec struct {
 	BundleSpec `json:",inline"`
 	// Labels of the bundle.
 	Labels map[string]string `json:"labels,omitempty"`
-	// How often the repository is asked for a new version, if the version is a range.
+	// How often the repository is polled for a new version, if the version is a range.
 	// +kubebuilder:validation:Type=string
 	// +nullable
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=32
 	// +kubebuilder:validation:XValidation:rule="self == '0' || (self.matches('^(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µs|ms|s|m|h))+$') && duration(self) <= duration('2562047h'))",message="must be \"0\" or a sequence of numbers with units (ns, us, µs, ms, s, m, h), at most 2562047h"
 	PollingInterval *metav1.Duration `json:"pollingInterval,omitempty"`
-	// The secret with the credentials of the repository.
+	// The Secret with the credentials of the repository.
 	// +nullable
 	HelmSecretName string `json:"helmSecretName,omitempty"`
-	// Accepts any certificate of the repository.
+	// Skips TLS certificate verification for the repository.
 	InsecureSkipTLSverify bool `json:"insecureSkipTLSVerify,omitempty"`
 }
 
 // HelmOpStatus is what has come of a chart.
 type HelmOpStatus struct {
 	StatusBase `json:",inline"`
-	// When the repository was asked for a new version last.
+	// When the repository was last polled for a new version.
 	LastPollingTime metav1.Time `json:"lastPollingTriggered,omitempty"`
 	// The version that was found and is deployed.
 	Version string `json:"version,omitempty"`

@@ -17,13 +17,13 @@ type HelmOptions struct {
 	// The version of the chart, or a range of versions.
 	// +nullable
 	Version string `json:"version,omitempty"`
-	// How long Helm waits until the resources are ready, in seconds. At 0 it waits for hooks only. A target with
-	// a number below 0 sets the bundle's number back to 0.
+	// How long Helm waits for resources to become ready, in seconds. At 0 it waits only for hooks. A negative value in a
+	// target resets the bundle's value to 0.
 	TimeoutSeconds int `json:"timeoutSeconds,omitempty"`
 	// Values for the chart.
 	// +nullable
 	Values *GenericMap `json:"values,omitempty"`
-	// Values for the chart, as templates that are filled in per cluster.
+	// Values for the chart, as templates that are rendered for each cluster.
 	// +nullable
 	TemplateValues map[string]string `json:"templateValues,omitempty"`
 	// ConfigMaps and Secrets on the cluster that hold values for the chart.
@@ -39,9 +39,9 @@ type HelmOptions struct {
 	WaitForJobs bool `json:"waitForJobs,omitempty"`
 	// Rolls back when an upgrade fails.
 	Atomic bool `json:"atomic,omitempty"`
-	// Does not fill in templates in the values.
+	// Disables templating of values.
 	DisablePreProcess bool `json:"disablePreProcess,omitempty"`
-	// Does not let charts look up names in DNS.
+	// Disables DNS lookups in chart templates.
 	DisableDNS bool `json:"disableDNS,omitempty"`
 	// Does not check the values against the chart's schema.
 	SkipSchemaValidation bool `json:"skipSchemaValidation,omitempty"`
@@ -69,10 +69,10 @@ type ValuesFrom struct {
 // ConfigMapKeySelector is a key of a ConfigMap.
 type ConfigMapKeySelector struct {
 	LocalObjectReference `json:",inline"`
-	// The namespace of the ConfigMap. That of the release if it is empty.
+	// The namespace of the ConfigMap. Defaults to the release namespace.
 	// +nullable
 	Namespace string `json:"namespace,omitempty"`
-	// The key. It is values.yaml if it is empty.
+	// The key. Defaults to values.yaml.
 	// +nullable
 	Key string `json:"key,omitempty"`
 }
@@ -80,10 +80,10 @@ type ConfigMapKeySelector struct {
 // SecretKeySelector is a key of a Secret.
 type SecretKeySelector struct {
 	LocalObjectReference `json:",inline"`
-	// The namespace of the Secret. That of the release if it is empty.
+	// The namespace of the Secret. Defaults to the release namespace.
 	// +nullable
 	Namespace string `json:"namespace,omitempty"`
-	// The key. It is values.yaml if it is empty.
+	// The key. Defaults to values.yaml.
 	// +nullable
 	Key string `json:"key,omitempty"`
 }

@@ -22,7 +22,7 @@ type ImageScan struct {
 
 	// Which image and which tags.
 	Spec ImageScanSpec `json:"spec,omitempty"`
-	// What was found.
+	// The scan results.
 	Status ImageScanStatus `json:"status,omitempty"`
 }
 
@@ -38,7 +38,7 @@ type ImageScanSpec struct {
 	// +nullable
 	// +required
 	Image string `json:"image,omitempty"`
-	// How often its registry is asked.
+	// How often the registry is polled.
 	// +kubebuilder:validation:Type=string
 	// +nullable
 	// +required
@@ -46,7 +46,7 @@ type ImageScanSpec struct {
 	// +kubebuilder:validation:MaxLength=32
 	// +kubebuilder:validation:XValidation:rule="self == '0' || (self.matches('^(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µs|ms|s|m|h))+$') && duration(self) <= duration('2562047h'))",message="must be \"0\" or a sequence of numbers with units (ns, us, µs, ms, s, m, h), at most 2562047h"
 	Interval metav1.Duration `json:"interval,omitempty"`
-	// The secret with the credentials of the registry.
+	// The Secret with the credentials of the registry.
 	// +nullable
 	SecretRef *corev1.LocalObjectReference `json:"secretRef,omitempty"`
 	// Stops the scan.
@@ -57,10 +57,10 @@ type ImageScanSpec struct {
 
 // ImagePolicyChoice is how one of several tags is chosen. Only one of its fields may be set.
 type ImagePolicyChoice struct {
-	// Tags are versions, and the highest in a range is chosen.
+	// Selects the highest semantic version in a range.
 	// +nullable
 	SemVer *SemVerPolicy `json:"semver,omitempty"`
-	// Tags are words, and the last in their order is chosen.
+	// Selects the last tag in alphabetical order.
 	// +nullable
 	Alphabetical *AlphabeticalPolicy `json:"alphabetical,omitempty"`
 }
@@ -81,9 +81,9 @@ type AlphabeticalPolicy struct {
 
 // ImageScanStatus is what a scan has found.
 type ImageScanStatus struct {
-	// ImageScanned and ImageSynced.
+	// The conditions ImageScanned and ImageSynced.
 	Conditions []genericcondition.GenericCondition `json:"conditions,omitempty"`
-	// When the registry was asked last.
+	// When the registry was last polled.
 	LastScanTime metav1.Time `json:"lastScanTime,omitempty"`
 	// The image with the tag that was chosen.
 	LatestImage string `json:"latestImage,omitempty"`
@@ -91,7 +91,7 @@ type ImageScanStatus struct {
 	LatestTag string `json:"latestTag,omitempty"`
 	// The digest of that image.
 	LatestDigest string `json:"latestDigest,omitempty"`
-	// The generation of the spec that this status is about.
+	// The most recently reconciled generation of the spec.
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 	// The image with its registry, as the scan resolved it.
 	CanonicalImageName string `json:"canonicalImageName,omitempty"`

@@ -7,7 +7,7 @@ import (
 // BundleDeploymentOptions is how a bundle is deployed to a cluster.
 type BundleDeploymentOptions struct {
 	GitOpsBundleDeploymentOptions `json:",inline"`
-	// The namespace of resources that name none.
+	// The default namespace for resources.
 	// +nullable
 	DefaultNamespace string `json:"defaultNamespace,omitempty"`
 	// The namespace of all resources. Cluster-scoped resources are then refused.
@@ -15,30 +15,30 @@ type BundleDeploymentOptions struct {
 	TargetNamespace string `json:"namespace,omitempty"`
 	// How Helm renders and installs the bundle.
 	Helm *HelmOptions `json:"helm,omitempty"`
-	// The service account in the agent's namespace on whose behalf the bundle is deployed.
+	// The ServiceAccount in the agent's namespace that is used to deploy the bundle.
 	// +nullable
 	ServiceAccount string `json:"serviceAccount,omitempty"`
-	// Whether the namespace of the release is created. It is unless this is false.
+	// Whether to create the release namespace. Defaults to true.
 	// +nullable
 	CreateNamespace *bool `json:"createNamespace,omitempty"`
-	// Deploys the bundle again whenever it changes.
+	// Change this value to force a redeployment.
 	ForceSyncGeneration int64 `json:"forceSyncGeneration,omitempty"`
-	// What is left out when the cluster is compared with what was applied.
+	// Differences that drift detection ignores.
 	// +nullable
 	Diff *DiffOptions `json:"diff,omitempty"`
 	// Leaves the resources on the cluster when the bundle is removed.
 	KeepResources bool `json:"keepResources,omitempty"`
 	// Removes the namespace of the release when the bundle is removed.
 	DeleteNamespace bool `json:"deleteNamespace,omitempty"`
-	// What is left out when the readiness of resources is judged.
+	// Conditions that readiness checks ignore.
 	// +nullable
 	IgnoreOptions *IgnoreOptions `json:"ignore,omitempty"`
-	// What is done about changes that others make to the resources.
+	// Drift correction: how changes made outside Fleet are handled.
 	CorrectDrift *CorrectDrift `json:"correctDrift,omitempty"`
-	// The labels of the release's namespace. The whole set: others are removed.
+	// The labels of the release's namespace. Any others are removed.
 	// +nullable
 	NamespaceLabels map[string]string `json:"namespaceLabels,omitempty"`
-	// The annotations of the release's namespace. The whole set: others are removed.
+	// The annotations of the release's namespace. Any others are removed.
 	// +nullable
 	NamespaceAnnotations map[string]string `json:"namespaceAnnotations,omitempty"`
 	// Removes the CustomResourceDefinitions of the bundle, and with them all of their objects, when the bundle
@@ -122,16 +122,16 @@ type Operation struct {
 
 // IgnoreOptions is what does not count when the readiness of resources is judged.
 type IgnoreOptions struct {
-	// Conditions that are left out when all of the given fields are equal.
+	// Conditions to ignore. An entry matches if all of its fields are equal.
 	// +nullable
 	Conditions []map[string]string `json:"conditions,omitempty"`
 }
 
 // CorrectDrift is what is done about changes that others make to the resources.
 type CorrectDrift struct {
-	// Reverts such changes.
+	// Reverts drift.
 	Enabled bool `json:"enabled,omitempty"`
-	// Replaces resources that cannot be changed in place. This may delete and make them again.
+	// Replaces resources that cannot be updated in place. This may delete and recreate them.
 	Force bool `json:"force,omitempty"`
 	// Keeps the Helm history of attempts that failed.
 	KeepFailHistory bool `json:"keepFailHistory,omitempty"`

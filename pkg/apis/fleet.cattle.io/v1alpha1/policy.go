@@ -9,18 +9,18 @@ import (
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:path=policies,scope=Namespaced
 
-// Policy limits what bundles, GitRepos and HelmOps of its namespace may ask for, and says what they get if
-// they ask for nothing. If there are several, what any of them allows is allowed.
+// Policy sets restrictions and defaults for the Bundles, GitRepos and HelmOps in its namespace. With several Policies,
+// anything that one of them allows is allowed.
 type Policy struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// Bundles must name a service account.
+	// Bundles must name a ServiceAccount.
 	RequireServiceAccount bool `json:"requireServiceAccount,omitempty"`
-	// The service accounts that may be named. There is no limit without any.
+	// The ServiceAccounts that are allowed. Empty means no restriction.
 	// +nullable
 	AllowedServiceAccounts []string `json:"allowedServiceAccounts,omitempty"`
-	// Bundles may create the namespace of their release although they must name a service account.
+	// Bundles may create the namespace of their release although they must name a ServiceAccount.
 	AllowNamespaceCreation bool `json:"allowNamespaceCreation,omitempty"`
 	// Limits and defaults for GitRepos.
 	GitRepo *GitRepoPolicySpec `json:"gitRepo,omitempty"`
@@ -30,11 +30,11 @@ type Policy struct {
 
 // GitRepoPolicySpec is limits and defaults for GitRepos.
 type GitRepoPolicySpec struct {
-	// The service account of GitRepos that name none.
+	// The default ServiceAccount for GitRepos.
 	DefaultServiceAccount string `json:"defaultServiceAccount,omitempty"`
-	// The secret with credentials of GitRepos that name none.
+	// The default Secret with credentials for GitRepos.
 	DefaultClientSecretName string `json:"defaultClientSecretName,omitempty"`
-	// The secrets with credentials that may be named.
+	// The Secrets with credentials that are allowed.
 	// +nullable
 	AllowedClientSecretNames []string `json:"allowedClientSecretNames,omitempty"`
 	// Regular expressions for the URLs that may be used.
@@ -44,11 +44,11 @@ type GitRepoPolicySpec struct {
 
 // HelmOpPolicySpec is limits and defaults for HelmOps.
 type HelmOpPolicySpec struct {
-	// The service account of HelmOps that name none.
+	// The default ServiceAccount for HelmOps.
 	DefaultServiceAccount string `json:"defaultServiceAccount,omitempty"`
-	// The secret with credentials of HelmOps that name none.
+	// The default Secret with credentials for HelmOps.
 	DefaultHelmSecretName string `json:"defaultHelmSecretName,omitempty"`
-	// The secrets with credentials that may be named.
+	// The Secrets with credentials that are allowed.
 	// +nullable
 	AllowedHelmSecretNames []string `json:"allowedHelmSecretNames,omitempty"`
 	// Regular expressions for the repositories that may be used.

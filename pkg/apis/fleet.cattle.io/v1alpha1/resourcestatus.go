@@ -26,11 +26,11 @@ type ModifiedStatus struct {
 	Name string `json:"name,omitempty"`
 	// The resource is missing.
 	Create bool `json:"missing,omitempty"`
-	// A resource of that name is there, and belongs to somebody else.
+	// A resource with this name exists but has another owner.
 	Exist bool `json:"exist,omitempty"`
-	// The resource should not be there.
+	// The resource is orphaned: it exists but is no longer desired.
 	Delete bool `json:"delete,omitempty"`
-	// The change that would make the resource what it should be, as a JSON patch.
+	// The JSON patch that would restore the desired state.
 	// +nullable
 	Patch string `json:"patch,omitempty"`
 }
@@ -56,6 +56,6 @@ type NonReadyStatus struct {
 	// +nullable
 	// +kubebuilder:validation:MaxLength=1024
 	Name string `json:"name,omitempty"`
-	// Its state and why.
+	// The resource's state and the reason for it.
 	Summary summary.Summary `json:"summary,omitempty"`
 }

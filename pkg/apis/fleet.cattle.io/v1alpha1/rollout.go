@@ -19,10 +19,10 @@ type RolloutStrategy struct {
 	// The size of the partitions when none are given: a number, or a percentage. It is 25% by default.
 	// +nullable
 	AutoPartitionSize *intstr.IntOrString `json:"autoPartitionSize,omitempty"`
-	// The number of clusters from which on partitions are made when none are given. It is 200 by default.
+	// The minimum number of clusters for automatic partitioning. Defaults to 200.
 	// +nullable
 	AutoPartitionThreshold *int `json:"autoPartitionThreshold,omitempty"`
-	// How many deployments are made in one pass. 50 by default.
+	// The maximum number of BundleDeployments created in one pass. Defaults to 50.
 	// +nullable
 	MaxNew *int `json:"maxNew,omitempty"`
 	// The partitions, in the order of the rollout. Clusters that belong to none of them come last, together.
@@ -52,17 +52,17 @@ type Partition struct {
 	ClusterGroupSelector *metav1.LabelSelector `json:"clusterGroupSelector,omitempty"`
 }
 
-// PartitionStatus is how far a partition has come.
+// PartitionStatus is the rollout progress of a partition.
 type PartitionStatus struct {
 	// The name of the partition.
 	// +nullable
 	Name string `json:"name,omitempty"`
 	// How many clusters the partition has.
 	Count int `json:"count,omitempty"`
-	// How many of them may be unavailable.
+	// The maximum number of unavailable clusters in the partition.
 	MaxUnavailable int `json:"maxUnavailable,omitempty"`
-	// How many of them are unavailable.
+	// The number of unavailable clusters in the partition.
 	Unavailable int `json:"unavailable,omitempty"`
-	// How many of them are in which state.
+	// The number of clusters in each state.
 	Summary BundleSummary `json:"summary,omitempty"`
 }

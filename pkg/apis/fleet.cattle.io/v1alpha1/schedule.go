@@ -16,22 +16,22 @@ import (
 // +kubebuilder:printcolumn:name="Active",type=boolean,JSONPath=`.status.active`
 // +kubebuilder:printcolumn:name="NextStart",type=string,JSONPath=`.status.nextStartTime`
 
-// Schedule limits when clusters of its namespace are changed.
+// Schedule restricts deployments to clusters in its namespace to a recurring time window.
 type Schedule struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// When, and which clusters.
+	// The deployment window and the clusters it applies to.
 	Spec ScheduleSpec `json:"spec,omitempty"`
-	// Whether it is now.
+	// The current state of the deployment window.
 	Status ScheduleStatus `json:"status,omitempty"`
 }
 
 // ScheduleSpec is when which clusters may be changed.
 type ScheduleSpec struct {
-	// When the time begins, as a cron expression whose first field is the second.
+	// When the window opens, as a cron expression whose first field is seconds.
 	Schedule string `json:"schedule,omitempty"`
-	// How long it lasts. It must be shorter than the time between two beginnings.
+	// How long the window stays open. It must be shorter than the interval between two starts.
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=32
@@ -39,7 +39,7 @@ type ScheduleSpec struct {
 	Duration metav1.Duration `json:"duration,omitempty"`
 	// The time zone, by its IANA name.
 	Location string `json:"location,omitempty"`
-	// Which clusters.
+	// The clusters that the schedule applies to.
 	Targets ScheduleTargets `json:"targets,omitempty"`
 }
 
@@ -49,10 +49,10 @@ type ScheduleTargets struct {
 	Clusters []ScheduleTarget `json:"clusters,omitempty"`
 }
 
-// ScheduleTarget chooses clusters. If several criteria are given, a cluster must match all of them; without
-// any, none matches.
+// ScheduleTarget selects clusters. If several criteria are given, a cluster must match all of them; without any, none
+// matches.
 type ScheduleTarget struct {
-	// A name for people. It has no effect.
+	// A display name. It does not affect targeting.
 	// +nullable
 	Name string `json:"name,omitempty"`
 	// The name of a Cluster, or its label management.cattle.io/cluster-display-name.
@@ -71,11 +71,11 @@ type ScheduleTarget struct {
 
 // ScheduleStatus is whether clusters may be changed now.
 type ScheduleStatus struct {
-	// They may be changed now.
+	// Whether the window is open.
 	Active bool `json:"active,omitempty"`
-	// When the time begins next.
+	// When the window next opens.
 	NextStartTime metav1.Time `json:"nextStartTime,omitempty"`
-	// Ready is False if the schedule cannot be understood.
+	// Ready is False if the schedule is invalid.
 	Conditions []genericcondition.GenericCondition `json:"conditions,omitempty"`
 	// The clusters that the schedule applies to.
 	MatchingClusters []string `json:"matchingClusters,omitempty"`

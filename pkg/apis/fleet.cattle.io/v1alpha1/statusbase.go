@@ -8,35 +8,35 @@ import (
 type StatusBase struct {
 	// How many clusters are ready.
 	ReadyClusters int `json:"readyClusters"`
-	// How many clusters there are.
+	// The number of clusters.
 	DesiredReadyClusters int `json:"desiredReadyClusters"`
-	// How many deployments are in which state.
+	// The number of BundleDeployments in each state.
 	Summary BundleSummary `json:"summary,omitempty"`
-	// What lists and user interfaces show.
+	// Summary fields for kubectl and user interfaces.
 	Display StatusDisplay `json:"display,omitempty"`
-	// Ready, and what the kind adds.
+	// Ready, and conditions specific to the kind.
 	Conditions []genericcondition.GenericCondition `json:"conditions,omitempty"`
 	// The resources on all clusters.
 	Resources []Resource `json:"resources,omitempty"`
-	// How many resources are in which state.
+	// The number of resources in each state.
 	ResourceCounts ResourceCounts `json:"resourceCounts,omitempty"`
-	// The same for each cluster, by "namespace/name".
+	// Resource counts for each cluster, keyed by "namespace/name".
 	PerClusterResourceCounts map[string]*ResourceCounts `json:"perClusterResourceCounts,omitempty"`
 }
 
 // StatusDisplay is a status in words.
 type StatusDisplay struct {
-	// Ready deployments of all deployments, as "x/y".
+	// Ready and total BundleDeployments, as "x/y".
 	ReadyBundleDeployments string `json:"readyBundleDeployments,omitempty"`
-	// The worst state of a deployment.
+	// The worst state of a BundleDeployment.
 	State string `json:"state,omitempty"`
-	// What is wrong.
+	// A description of the problem.
 	Message string `json:"message,omitempty"`
 	// The message is an error.
 	Error bool `json:"error,omitempty"`
 }
 
-// Resource is a resource as it is on all clusters.
+// Resource is the aggregated state of a resource across clusters.
 type Resource struct {
 	// The group and version of the resource.
 	// +nullable
@@ -55,7 +55,7 @@ type Resource struct {
 	// The name of the resource.
 	// +nullable
 	Name string `json:"name,omitempty"`
-	// Not everything is known about the resource.
+	// The resource's state is incomplete.
 	IncompleteState bool `json:"incompleteState,omitempty"`
 	// The worst state that the resource has on a cluster.
 	State string `json:"state,omitempty"`
@@ -63,7 +63,7 @@ type Resource struct {
 	Error bool `json:"error,omitempty"`
 	// The state is about to change.
 	Transitioning bool `json:"transitioning,omitempty"`
-	// What is wrong.
+	// A description of the problem.
 	// +nullable
 	Message string `json:"message,omitempty"`
 	// The clusters by the state of the resource there.
@@ -80,14 +80,14 @@ type PerClusterState struct {
 	WaitApplied []string `json:"waitApplied,omitempty"`
 	// Waiting for their turn in the rollout.
 	Pending []string `json:"pending,omitempty"`
-	// Changed by others.
+	// Modified outside Fleet.
 	Modified []string `json:"modified,omitempty"`
-	// There, but no longer wanted.
+	// Present, but no longer desired.
 	Orphaned []string `json:"orphaned,omitempty"`
-	// Not there.
+	// Missing from the cluster.
 	Missing []string `json:"missing,omitempty"`
 	// In a state that is not known.
 	Unknown []string `json:"unknown,omitempty"`
-	// There, but not ready.
+	// Present, but not ready.
 	NotReady []string `json:"notReady,omitempty"`
 }

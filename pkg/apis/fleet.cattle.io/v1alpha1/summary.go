@@ -4,31 +4,31 @@ package v1alpha1
 type BundleSummary struct {
 	// Applied, but some resource is not ready.
 	NotReady int `json:"notReady,omitempty"`
-	// Told to the agent, but not applied yet.
+	// Rolled out to the agent, but not applied yet.
 	WaitApplied int `json:"waitApplied,omitempty"`
 	// Failed to apply.
 	ErrApplied int `json:"errApplied,omitempty"`
 	// A newer version is staged and not released.
 	OutOfSync int `json:"outOfSync,omitempty"`
-	// Applied and ready, but changed by others.
+	// Applied and ready, but modified outside Fleet.
 	Modified int `json:"modified,omitempty"`
 	// Applied, ready and unchanged.
 	Ready int `json:"ready"`
 	// Waiting for their turn in the rollout.
 	Pending int `json:"pending,omitempty"`
-	// All of them.
+	// The total number that should be ready.
 	DesiredReady int `json:"desiredReady"`
 	// Those that are not ready, at most ten.
 	NonReadyResources []NonReadyResource `json:"nonReadyResources,omitempty"`
 }
 
-// NonReadyResource is something that is not ready: a deployment, or a bundle.
+// NonReadyResource is something that is not ready: a BundleDeployment, or a bundle.
 type NonReadyResource struct {
 	// Its name.
 	Name string `json:"name,omitempty"`
-	// Its state.
+	// The state of the BundleDeployment.
 	State BundleState `json:"bundleState,omitempty"`
-	// What is wrong, as far as it is known.
+	// A description of the problem, if known.
 	Message string `json:"message,omitempty"`
 	// Its resources that differ from what was applied.
 	ModifiedStatus []ModifiedStatus `json:"modifiedStatus,omitempty"`
@@ -40,18 +40,18 @@ type NonReadyResource struct {
 type ResourceCounts struct {
 	// Ready and unchanged.
 	Ready int `json:"ready"`
-	// All that should be there.
+	// The total number that should be ready.
 	DesiredReady int `json:"desiredReady"`
 	// Not applied yet.
 	WaitApplied int `json:"waitApplied"`
-	// Changed by others.
+	// Modified outside Fleet.
 	Modified int `json:"modified"`
-	// There, but no longer wanted.
+	// Present, but no longer desired.
 	Orphaned int `json:"orphaned"`
-	// Not there.
+	// Missing from the cluster.
 	Missing int `json:"missing"`
 	// In a state that is not known.
 	Unknown int `json:"unknown"`
-	// There, but not ready.
+	// Present, but not ready.
 	NotReady int `json:"notReady"`
 }
