@@ -55,7 +55,7 @@ func TestValuesThatNothingActsOnAreMarkedVoid(t *testing.T) {
 		key = strings.Replace(key, "agentWorkers.", "agent.reconciler.workers.", 1)
 		comment, known := comments[key]
 		assert.True(t, known, "%s is a value of the chart", key)
-		assert.Regexp(t, `[Vv]oid yet`, comment, key)
+		assert.Regexp(t, `Not used yet`, comment, key)
 	}
 	for key, comment := range comments {
 		if strings.Contains(comment, "Not used yet") && isLeaf(comments, key) && !strings.HasPrefix(key, "controller.reconciler") {
@@ -65,7 +65,7 @@ func TestValuesThatNothingActsOnAreMarkedVoid(t *testing.T) {
 	}
 	for _, key := range []string{"agentCredential.lifetime", "registration.requireIdentity", "agentTLSMode", "agent.replicas", "bootstrap.repo", "agentUpgrade.soak", "garbageCollectionInterval", "registration.ttlUngranted",
 		"controller.reconciler.workers.bundle", "controller.reconciler.workers.content", "agent.reconciler.workers.bundledeployment"} {
-		assert.NotRegexp(t, `[Vv]oid yet`, comments[key], key)
+		assert.NotRegexp(t, `Not used yet`, comments[key], key)
 	}
 }
 

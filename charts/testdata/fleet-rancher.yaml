@@ -772,23 +772,23 @@ spec:
     message: label fleet.cattle.io/registration-token names a token that is not the
       sender's
     messageExpression: '''label fleet.cattle.io/registration-token names token ''
-      + variables.token + '', which is not the one of '' + request.userInfo.username
+      + variables.token + '', which does not belong to '' + request.userInfo.username
       + '': use the values of that token'''
     reason: Forbidden
   - expression: variables.requester == '' || variables.requester == request.userInfo.username
-    message: spec.identity.requester is not who sent the request
-    messageExpression: '''spec.identity.requester is not who sent the request, ''
-      + request.userInfo.username'
+    message: spec.identity.requester must match the requesting user
+    messageExpression: '''spec.identity.requester must match the requesting user,
+      '' + request.userInfo.username'
     reason: Forbidden
   - expression: object.metadata.?name.orValue(object.metadata.?generateName.orValue('')).startsWith('request-')
     message: metadata.name must begin with request-
     reason: Forbidden
   - expression: object.metadata.?finalizers.orValue([]).size() == 0 && object.metadata.?ownerReferences.orValue([]).size()
       == 0 && object.metadata.?annotations.orValue({}).size() == 0
-    message: metadata may have no finalizers, ownerReferences and annotations
+    message: metadata must not have finalizers, ownerReferences or annotations
     reason: Forbidden
   - expression: object.metadata.?labels.orValue({}).all(key, key == 'fleet.cattle.io/registration-token')
-    message: metadata.labels may have fleet.cattle.io/registration-token alone
+    message: metadata.labels may contain only fleet.cattle.io/registration-token
     reason: Forbidden
   - expression: object.spec.?clientID.orValue('').size() <= 253 && object.spec.?clientRandom.orValue('').size()
       <= 128 && object.spec.?identity.?clusterUID.orValue('').size() <= 253 && object.spec.?agent.?version.orValue('').size()
@@ -842,7 +842,7 @@ spec:
   - expression: variables.after.all(key, key == 'agent' || (key in variables.before
       && variables.after[key] == variables.before[key])) && variables.before.all(key,
       key in variables.after)
-    message: an agent may write status.agent of its Cluster alone
+    message: an agent may write only status.agent of its Cluster
     reason: Forbidden
   variables:
   - expression: 'has(oldObject.status) ? dyn(oldObject.status) : dyn({})'
@@ -890,7 +890,7 @@ spec:
       == oldObject.metadata.?annotations.orValue({}) && object.metadata.?finalizers.orValue([])
       == oldObject.metadata.?finalizers.orValue([]) && object.metadata.?ownerReferences.orValue([])
       == oldObject.metadata.?ownerReferences.orValue([])
-    message: an agent may renew its Lease, and neither make one nor change its metadata
+    message: an agent may renew its Lease, but not create one or change its metadata
     reason: Forbidden
   - expression: object.?spec.?holderIdentity.orValue('').size() <= 253
     message: spec.holderIdentity is too long
@@ -898,18 +898,18 @@ spec:
   - expression: (!object.?spec.?renewTime.hasValue() || timestamp(object.spec.renewTime)
       < timestamp('2200-01-01T00:00:00Z')) && (!object.?spec.?acquireTime.hasValue()
       || timestamp(object.spec.acquireTime) < timestamp('2200-01-01T00:00:00Z'))
-    message: spec.renewTime or spec.acquireTime is no time at which a Lease is renewed
+    message: spec.renewTime or spec.acquireTime is out of range
     reason: Forbidden
   - expression: object.metadata.?managedFields.orValue([]).all(f, !f.?time.hasValue()
       || timestamp(f.time) < timestamp('2200-01-01T00:00:00Z'))
-    message: metadata.managedFields has a time at which no Lease is written
+    message: metadata.managedFields has a time that is out of range
     reason: Forbidden
   - expression: request.operation == 'UPDATE' && object.?spec.?strategy.orValue('')
       == oldObject.?spec.?strategy.orValue('') && object.?spec.?preferredHolder.orValue('')
       == oldObject.?spec.?preferredHolder.orValue('') && object.?spec.?leaseTransitions.orValue(0)
       == oldObject.?spec.?leaseTransitions.orValue(0)
-    message: an agent writes holderIdentity, acquireTime, renewTime and leaseDurationSeconds
-      of its Lease, and nothing else
+    message: an agent may write only holderIdentity, acquireTime, renewTime and leaseDurationSeconds
+      of its Lease
     reason: Forbidden
 status: {}
 ---
@@ -946,8 +946,8 @@ spec:
       - secrets
   validations:
   - expression: request.namespace in ['cattle-fleet-clusters-system', 'cattle-fleet-agents-system']
-    message: the hub makes no Secret with a token of an account in this namespace
-    messageExpression: '''the hub makes no Secret with a token of an account in namespace
+    message: the hub may not create ServiceAccount token Secrets in this namespace
+    messageExpression: '''the hub may not create ServiceAccount token Secrets in namespace
       '' + request.namespace'
     reason: Forbidden
   - expression: request.userInfo.username != 'system:serviceaccount:cattle-fleet-system:gitjob'
@@ -1034,11 +1034,11 @@ spec:
   validations:
   - expression: authorizer.group('fleet.cattle.io').resource('clusterregistrations').subresource('status').namespace(request.namespace).check('patch').allowed()
     message: annotations fleet.cattle.io/identity, import and place of a Cluster are
-      the hub's
-    messageExpression: '''the hub keeps annotations fleet.cattle.io/identity, import
-      and place of a Cluster, and '' + request.userInfo.username + '' may not decide
-      on registration requests (patch clusterregistrations/status) in namespace ''
-      + request.namespace + '': leave them as they are'''
+      managed by the hub
+    messageExpression: '''the hub manages annotations fleet.cattle.io/identity, import
+      and place of a Cluster, and '' + request.userInfo.username + '' may not approve
+      ClusterRegistrations (patch clusterregistrations/status) in namespace '' + request.namespace
+      + '': leave them unchanged'''
     reason: Forbidden
 status: {}
 ---
@@ -1076,11 +1076,11 @@ spec:
       - bundlenamespacemappings
   validations:
   - expression: authorizer.group('fleet.cattle.io').resource('bundlenamespacemappings').check('create').allowed()
-    message: who writes a BundleNamespaceMapping must be able to create them in all
-      namespaces
-    messageExpression: '''a BundleNamespaceMapping brings bundles to the clusters
+    message: writing a BundleNamespaceMapping requires permission to create them in
+      all namespaces
+    messageExpression: '''a BundleNamespaceMapping deploys bundles to the clusters
       of other namespaces, and '' + request.userInfo.username + '' may not create
-      BundleNamespaceMappings in all namespaces: ask somebody who may'''
+      BundleNamespaceMappings in all namespaces: ask a cluster administrator'''
     reason: Forbidden
 status: {}
 ---
@@ -1118,10 +1118,10 @@ spec:
       - namespaces
   validations:
   - expression: authorizer.group('').resource('namespaces').check('delete').allowed()
-    message: annotations fleet.cattle.io/owner and place are the hub's
-    messageExpression: '''annotations fleet.cattle.io/owner and place say of which
-      Cluster of the hub a namespace is, and '' + request.userInfo.username + '' may
-      not delete namespaces: leave the annotations as they are'''
+    message: annotations fleet.cattle.io/owner and place are managed by the hub
+    messageExpression: '''annotations fleet.cattle.io/owner and place record which
+      Cluster owns a namespace, and '' + request.userInfo.username + '' may not delete
+      namespaces: leave the annotations unchanged'''
     reason: Forbidden
 status: {}
 ---
@@ -1164,10 +1164,10 @@ spec:
       || variables.same
     message: spec.downstreamResources or spec.helmOpOptions names Secrets, which the
       sender may not read
-    messageExpression: '''downstreamResources of the spec or of a target has Secrets
-      copied to clusters, or spec.helmSecretName or spec.helmOpOptions.helmOpSecretName
-      has one shown to the server of a chart, and '' + request.userInfo.username +
-      '' may not read the Secrets of namespace '' + request.namespace'
+    messageExpression: '''downstreamResources of the spec or of a target copies Secrets
+      to clusters, or spec.helmSecretName or spec.helmOpOptions.helmOpSecretName sends
+      one to a chart server, and '' + request.userInfo.username + '' may not read
+      the Secrets of namespace '' + request.namespace'
     reason: Forbidden
   variables:
   - expression: 'request.operation == ''UPDATE'' && has(oldObject.spec) ? dyn(oldObject.spec)

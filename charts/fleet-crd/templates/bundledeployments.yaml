@@ -26,8 +26,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          BundleDeployment is a bundle on one cluster. It lives in the cluster's namespace, where that cluster's
-          agent reads it and reports back.
+          BundleDeployment is a bundle assigned to one cluster. It is stored in the cluster's namespace on the hub, where the
+          agent reads it and reports status.
         properties:
           apiVersion:
             description: |-
@@ -47,18 +47,18 @@ spec:
           metadata:
             type: object
           spec:
-            description: What the agent is to deploy.
+            description: The desired state for the agent to deploy.
             properties:
               correctDrift:
-                description: What the agent does about changes that others make to
-                  the resources.
+                description: 'Drift correction: how the agent handles changes made
+                  outside Fleet.'
                 properties:
                   enabled:
-                    description: Reverts such changes.
+                    description: Reverts drift.
                     type: boolean
                   force:
-                    description: Replaces resources that cannot be changed in place.
-                      This may delete and make them again.
+                    description: Replaces resources that cannot be updated in place.
+                      This may delete and recreate them.
                     type: boolean
                   keepFailHistory:
                     description: Keeps the Helm history of attempts that failed.
@@ -68,12 +68,12 @@ spec:
                 description: Bundles that must be in an accepted state on this cluster
                   first.
                 items:
-                  description: BundleRef chooses bundles of the same namespace, by
+                  description: BundleRef selects bundles of the same namespace, by
                     name or by labels.
                   properties:
                     acceptedStates:
-                      description: The states in which the bundle counts as done.
-                        Without any, only Ready does.
+                      description: The states that satisfy the dependency. Defaults
+                        to Ready.
                       items:
                         description: BundleState is the state of a bundle on one cluster,
                           or the worst of several such states.
@@ -136,9 +136,8 @@ spec:
                 nullable: true
                 type: array
               deploymentID:
-                description: |-
-                  The identifier of the version that the agent is to deploy: the name of its content and a digest of its
-                  options.
+                description: 'The identifier of the version that the agent should
+                  deploy: the name of its content and a digest of its options.'
                 nullable: true
                 type: string
               downstreamResourcesGeneration:
@@ -147,22 +146,22 @@ spec:
                 format: int64
                 type: integer
               helmChartOptions:
-                description: Access to the Helm repository. Its presence means that
-                  the agent fetches the chart itself.
+                description: Access to the Helm repository. If set, the agent fetches
+                  the chart itself.
                 properties:
                   helmOpCABundle:
-                    description: Certificates, in PEM, that the Helm repository is
-                      trusted by.
+                    description: PEM-encoded CA certificates for verifying the Helm
+                      repository.
                     format: byte
                     maxItems: 0
                     minItems: 1
                     nullable: true
                     type: string
                   helmOpInsecureSkipTLSVerify:
-                    description: Accepts any certificate of the Helm repository.
+                    description: Skips TLS certificate verification for the Helm repository.
                     type: boolean
                   helmOpSecretName:
-                    description: The secret with the credentials of the Helm repository.
+                    description: The Secret with the credentials of the Helm repository.
                     type: string
                 type: object
               ociContents:
@@ -173,7 +172,7 @@ spec:
                   nothing.
                 type: boolean
               options:
-                description: The options of the version that the agent is to deploy.
+                description: The options of the version that the agent should deploy.
                 properties:
                   allowedTargetNamespaceSelector:
                     description: Restricts the namespaces that may be deployed to
@@ -224,27 +223,27 @@ spec:
                     type: object
                     x-kubernetes-map-type: atomic
                   correctDrift:
-                    description: What is done about changes that others make to the
-                      resources.
+                    description: 'Drift correction: how changes made outside Fleet
+                      are handled.'
                     properties:
                       enabled:
-                        description: Reverts such changes.
+                        description: Reverts drift.
                         type: boolean
                       force:
-                        description: Replaces resources that cannot be changed in
-                          place. This may delete and make them again.
+                        description: Replaces resources that cannot be updated in
+                          place. This may delete and recreate them.
                         type: boolean
                       keepFailHistory:
                         description: Keeps the Helm history of attempts that failed.
                         type: boolean
                     type: object
                   createNamespace:
-                    description: Whether the namespace of the release is created.
-                      It is unless this is false.
+                    description: Whether to create the release namespace. Defaults
+                      to true.
                     nullable: true
                     type: boolean
                   defaultNamespace:
-                    description: The namespace of resources that name none.
+                    description: The default namespace for resources.
                     nullable: true
                     type: string
                   deleteCRDResources:
@@ -257,8 +256,7 @@ spec:
                       is removed.
                     type: boolean
                   diff:
-                    description: What is left out when the cluster is compared with
-                      what was applied.
+                    description: Differences that drift detection ignores.
                     nullable: true
                     properties:
                       comparePatches:
@@ -335,7 +333,7 @@ spec:
                       type: object
                     type: array
                   forceSyncGeneration:
-                    description: Deploys the bundle again whenever it changes.
+                    description: Change this value to force a redeployment.
                     format: int64
                     type: integer
                   helm:
@@ -350,13 +348,13 @@ spec:
                         nullable: true
                         type: string
                       disableDNS:
-                        description: Does not let charts look up names in DNS.
+                        description: Disables DNS lookups in chart templates.
                         type: boolean
                       disableDependencyUpdate:
                         description: Does not fetch the chart's dependencies.
                         type: boolean
                       disablePreProcess:
-                        description: Does not fill in templates in the values.
+                        description: Disables templating of values.
                         type: boolean
                       force:
                         description: Lets Helm replace resources that cannot be changed
@@ -387,14 +385,14 @@ spec:
                       templateValues:
                         additionalProperties:
                           type: string
-                        description: Values for the chart, as templates that are filled
-                          in per cluster.
+                        description: Values for the chart, as templates that are rendered
+                          for each cluster.
                         nullable: true
                         type: object
                       timeoutSeconds:
                         description: |-
-                          How long Helm waits until the resources are ready, in seconds. At 0 it waits for hooks only. A target with
-                          a number below 0 sets the bundle's number back to 0.
+                          How long Helm waits for resources to become ready, in seconds. At 0 it waits only for hooks. A negative value in a
+                          target resets the bundle's value to 0.
                         type: integer
                       values:
                         description: Values for the chart.
@@ -419,8 +417,7 @@ spec:
                               nullable: true
                               properties:
                                 key:
-                                  description: The key. It is values.yaml if it is
-                                    empty.
+                                  description: The key. Defaults to values.yaml.
                                   nullable: true
                                   type: string
                                 name:
@@ -428,8 +425,8 @@ spec:
                                   nullable: true
                                   type: string
                                 namespace:
-                                  description: The namespace of the ConfigMap. That
-                                    of the release if it is empty.
+                                  description: The namespace of the ConfigMap. Defaults
+                                    to the release namespace.
                                   nullable: true
                                   type: string
                               type: object
@@ -438,8 +435,7 @@ spec:
                               nullable: true
                               properties:
                                 key:
-                                  description: The key. It is values.yaml if it is
-                                    empty.
+                                  description: The key. Defaults to values.yaml.
                                   nullable: true
                                   type: string
                                 name:
@@ -447,8 +443,8 @@ spec:
                                   nullable: true
                                   type: string
                                 namespace:
-                                  description: The namespace of the Secret. That of
-                                    the release if it is empty.
+                                  description: The namespace of the Secret. Defaults
+                                    to the release namespace.
                                   nullable: true
                                   type: string
                               type: object
@@ -464,13 +460,12 @@ spec:
                         type: boolean
                     type: object
                   ignore:
-                    description: What is left out when the readiness of resources
-                      is judged.
+                    description: Conditions that readiness checks ignore.
                     nullable: true
                     properties:
                       conditions:
-                        description: Conditions that are left out when all of the
-                          given fields are equal.
+                        description: Conditions to ignore. An entry matches if all
+                          of its fields are equal.
                         items:
                           additionalProperties:
                             type: string
@@ -499,15 +494,15 @@ spec:
                   namespaceAnnotations:
                     additionalProperties:
                       type: string
-                    description: 'The annotations of the release''s namespace. The
-                      whole set: others are removed.'
+                    description: The annotations of the release's namespace. Any others
+                      are removed.
                     nullable: true
                     type: object
                   namespaceLabels:
                     additionalProperties:
                       type: string
-                    description: 'The labels of the release''s namespace. The whole
-                      set: others are removed.'
+                    description: The labels of the release's namespace. Any others
+                      are removed.
                     nullable: true
                     type: object
                   overwrites:
@@ -530,8 +525,8 @@ spec:
                       type: object
                     type: array
                   serviceAccount:
-                    description: The service account in the agent's namespace on whose
-                      behalf the bundle is deployed.
+                    description: The ServiceAccount in the agent's namespace that
+                      is used to deploy the bundle.
                     nullable: true
                     type: string
                   yaml:
@@ -551,13 +546,13 @@ spec:
                 description: Keeps the agent from applying changes.
                 type: boolean
               stagedDeploymentID:
-                description: The identifier of the version that waits for its turn
-                  in the rollout.
+                description: The identifier of the staged version, which has not been
+                  rolled out yet.
                 nullable: true
                 type: string
               stagedOptions:
-                description: The options of the version that waits for its turn in
-                  the rollout.
+                description: The options of the staged version, which has not been
+                  rolled out yet.
                 properties:
                   allowedTargetNamespaceSelector:
                     description: Restricts the namespaces that may be deployed to
@@ -608,27 +603,27 @@ spec:
                     type: object
                     x-kubernetes-map-type: atomic
                   correctDrift:
-                    description: What is done about changes that others make to the
-                      resources.
+                    description: 'Drift correction: how changes made outside Fleet
+                      are handled.'
                     properties:
                       enabled:
-                        description: Reverts such changes.
+                        description: Reverts drift.
                         type: boolean
                       force:
-                        description: Replaces resources that cannot be changed in
-                          place. This may delete and make them again.
+                        description: Replaces resources that cannot be updated in
+                          place. This may delete and recreate them.
                         type: boolean
                       keepFailHistory:
                         description: Keeps the Helm history of attempts that failed.
                         type: boolean
                     type: object
                   createNamespace:
-                    description: Whether the namespace of the release is created.
-                      It is unless this is false.
+                    description: Whether to create the release namespace. Defaults
+                      to true.
                     nullable: true
                     type: boolean
                   defaultNamespace:
-                    description: The namespace of resources that name none.
+                    description: The default namespace for resources.
                     nullable: true
                     type: string
                   deleteCRDResources:
@@ -641,8 +636,7 @@ spec:
                       is removed.
                     type: boolean
                   diff:
-                    description: What is left out when the cluster is compared with
-                      what was applied.
+                    description: Differences that drift detection ignores.
                     nullable: true
                     properties:
                       comparePatches:
@@ -719,7 +713,7 @@ spec:
                       type: object
                     type: array
                   forceSyncGeneration:
-                    description: Deploys the bundle again whenever it changes.
+                    description: Change this value to force a redeployment.
                     format: int64
                     type: integer
                   helm:
@@ -734,13 +728,13 @@ spec:
                         nullable: true
                         type: string
                       disableDNS:
-                        description: Does not let charts look up names in DNS.
+                        description: Disables DNS lookups in chart templates.
                         type: boolean
                       disableDependencyUpdate:
                         description: Does not fetch the chart's dependencies.
                         type: boolean
                       disablePreProcess:
-                        description: Does not fill in templates in the values.
+                        description: Disables templating of values.
                         type: boolean
                       force:
                         description: Lets Helm replace resources that cannot be changed
@@ -771,14 +765,14 @@ spec:
                       templateValues:
                         additionalProperties:
                           type: string
-                        description: Values for the chart, as templates that are filled
-                          in per cluster.
+                        description: Values for the chart, as templates that are rendered
+                          for each cluster.
                         nullable: true
                         type: object
                       timeoutSeconds:
                         description: |-
-                          How long Helm waits until the resources are ready, in seconds. At 0 it waits for hooks only. A target with
-                          a number below 0 sets the bundle's number back to 0.
+                          How long Helm waits for resources to become ready, in seconds. At 0 it waits only for hooks. A negative value in a
+                          target resets the bundle's value to 0.
                         type: integer
                       values:
                         description: Values for the chart.
@@ -803,8 +797,7 @@ spec:
                               nullable: true
                               properties:
                                 key:
-                                  description: The key. It is values.yaml if it is
-                                    empty.
+                                  description: The key. Defaults to values.yaml.
                                   nullable: true
                                   type: string
                                 name:
@@ -812,8 +805,8 @@ spec:
                                   nullable: true
                                   type: string
                                 namespace:
-                                  description: The namespace of the ConfigMap. That
-                                    of the release if it is empty.
+                                  description: The namespace of the ConfigMap. Defaults
+                                    to the release namespace.
                                   nullable: true
                                   type: string
                               type: object
@@ -822,8 +815,7 @@ spec:
                               nullable: true
                               properties:
                                 key:
-                                  description: The key. It is values.yaml if it is
-                                    empty.
+                                  description: The key. Defaults to values.yaml.
                                   nullable: true
                                   type: string
                                 name:
@@ -831,8 +823,8 @@ spec:
                                   nullable: true
                                   type: string
                                 namespace:
-                                  description: The namespace of the Secret. That of
-                                    the release if it is empty.
+                                  description: The namespace of the Secret. Defaults
+                                    to the release namespace.
                                   nullable: true
                                   type: string
                               type: object
@@ -848,13 +840,12 @@ spec:
                         type: boolean
                     type: object
                   ignore:
-                    description: What is left out when the readiness of resources
-                      is judged.
+                    description: Conditions that readiness checks ignore.
                     nullable: true
                     properties:
                       conditions:
-                        description: Conditions that are left out when all of the
-                          given fields are equal.
+                        description: Conditions to ignore. An entry matches if all
+                          of its fields are equal.
                         items:
                           additionalProperties:
                             type: string
@@ -883,15 +874,15 @@ spec:
                   namespaceAnnotations:
                     additionalProperties:
                       type: string
-                    description: 'The annotations of the release''s namespace. The
-                      whole set: others are removed.'
+                    description: The annotations of the release's namespace. Any others
+                      are removed.
                     nullable: true
                     type: object
                   namespaceLabels:
                     additionalProperties:
                       type: string
-                    description: 'The labels of the release''s namespace. The whole
-                      set: others are removed.'
+                    description: The labels of the release's namespace. Any others
+                      are removed.
                     nullable: true
                     type: object
                   overwrites:
@@ -914,8 +905,8 @@ spec:
                       type: object
                     type: array
                   serviceAccount:
-                    description: The service account in the agent's namespace on whose
-                      behalf the bundle is deployed.
+                    description: The ServiceAccount in the agent's namespace that
+                      is used to deploy the bundle.
                     nullable: true
                     type: string
                   yaml:
@@ -936,20 +927,20 @@ spec:
                 nullable: true
                 type: string
               waitingForValues:
-                description: The Secret with the Helm values is not there yet, and
-                  the agent waits for it.
+                description: The agent is waiting for the Helm values Secret to be
+                  created.
                 type: boolean
             type: object
           status:
-            description: What the agent has deployed.
+            description: The state reported by the agent.
             properties:
               appliedDeploymentID:
-                description: The identifier of the version that was applied last.
+                description: The identifier of the version that was last applied.
                 maxLength: 1024
                 nullable: true
                 type: string
               conditions:
-                description: Installed, Deployed, Monitored and Ready.
+                description: The conditions Installed, Deployed, Monitored and Ready.
                 items:
                   properties:
                     lastTransitionTime:
@@ -980,7 +971,7 @@ spec:
                 nullable: true
                 type: array
               display:
-                description: What lists and user interfaces show.
+                description: Summary fields for kubectl and user interfaces.
                 nullable: true
                 properties:
                   deployed:
@@ -994,17 +985,17 @@ spec:
                     nullable: true
                     type: string
                   state:
-                    description: Its state.
+                    description: The state of the BundleDeployment.
                     maxLength: 256
                     nullable: true
                     type: string
                 type: object
               downstreamResourcesGeneration:
-                description: The downstreamResourcesGeneration that was applied last.
+                description: The downstreamResourcesGeneration that was last applied.
                 format: int64
                 type: integer
               incompleteState:
-                description: There are more such resources than the lists hold.
+                description: The lists of non-ready or modified resources are truncated.
                 type: boolean
               modifiedStatus:
                 description: Resources that differ from what was applied, at most
@@ -1019,11 +1010,12 @@ spec:
                       nullable: true
                       type: string
                     delete:
-                      description: The resource should not be there.
+                      description: 'The resource is orphaned: it exists but is no
+                        longer desired.'
                       type: boolean
                     exist:
-                      description: A resource of that name is there, and belongs to
-                        somebody else.
+                      description: A resource with this name exists but has another
+                        owner.
                       type: boolean
                     kind:
                       description: The kind of the resource.
@@ -1044,8 +1036,7 @@ spec:
                       nullable: true
                       type: string
                     patch:
-                      description: The change that would make the resource what it
-                        should be, as a JSON patch.
+                      description: The JSON patch that would restore the desired state.
                       nullable: true
                       type: string
                   type: object
@@ -1081,7 +1072,7 @@ spec:
                       nullable: true
                       type: string
                     summary:
-                      description: Its state and why.
+                      description: The resource's state and the reason for it.
                       properties:
                         error:
                           type: boolean
@@ -1111,22 +1102,22 @@ spec:
                 nullable: true
                 type: string
               resourceCounts:
-                description: How many resources are in which state.
+                description: The number of resources in each state.
                 properties:
                   desiredReady:
-                    description: All that should be there.
+                    description: The total number that should be ready.
                     type: integer
                   missing:
-                    description: Not there.
+                    description: Missing from the cluster.
                     type: integer
                   modified:
-                    description: Changed by others.
+                    description: Modified outside Fleet.
                     type: integer
                   notReady:
-                    description: There, but not ready.
+                    description: Present, but not ready.
                     type: integer
                   orphaned:
-                    description: There, but no longer wanted.
+                    description: Present, but no longer desired.
                     type: integer
                   ready:
                     description: Ready and unchanged.
@@ -1178,12 +1169,12 @@ spec:
                 nullable: true
                 type: array
               syncGeneration:
-                description: The forceSyncGeneration that was applied last.
+                description: The forceSyncGeneration that was last applied.
                 format: int64
                 nullable: true
                 type: integer
               valuesFromHash:
-                description: A hash of the helm.valuesFrom data that was applied last.
+                description: A hash of the helm.valuesFrom data that was last applied.
                   The agent redeploys the bundle when that data changes.
                 maxLength: 256
                 type: string

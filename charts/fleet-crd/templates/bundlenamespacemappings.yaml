@@ -26,8 +26,8 @@ spec:
               More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources
             type: string
           bundleSelector:
-            description: Selects bundles of this namespace by their labels. Without
-              it, none.
+            description: Selects bundles in this namespace by label. If unset, none
+              are selected.
             nullable: true
             properties:
               matchExpressions:
@@ -84,8 +84,8 @@ spec:
           metadata:
             type: object
           namespaceSelector:
-            description: Selects namespaces by their labels. Their clusters may be
-              targeted. Without it, none.
+            description: Selects, by label, the namespaces whose clusters can be targeted.
+              If unset, none are selected.
             nullable: true
             properties:
               matchExpressions:

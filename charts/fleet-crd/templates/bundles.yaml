@@ -23,8 +23,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          Bundle is a set of resources and the choice of clusters that they go to. The hub makes a BundleDeployment
-          for each of them.
+          Bundle is a set of resources and the clusters to deploy them to. The hub creates a BundleDeployment for each targeted
+          cluster.
         properties:
           apiVersion:
             description: |-
@@ -44,7 +44,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: What goes where.
+            description: The resources, deployment options and targets.
             properties:
               allowedTargetNamespaceSelector:
                 description: Restricts the namespaces that may be deployed to by their
@@ -100,26 +100,27 @@ spec:
                 nullable: true
                 type: string
               correctDrift:
-                description: What is done about changes that others make to the resources.
+                description: 'Drift correction: how changes made outside Fleet are
+                  handled.'
                 properties:
                   enabled:
-                    description: Reverts such changes.
+                    description: Reverts drift.
                     type: boolean
                   force:
-                    description: Replaces resources that cannot be changed in place.
-                      This may delete and make them again.
+                    description: Replaces resources that cannot be updated in place.
+                      This may delete and recreate them.
                     type: boolean
                   keepFailHistory:
                     description: Keeps the Helm history of attempts that failed.
                     type: boolean
                 type: object
               createNamespace:
-                description: Whether the namespace of the release is created. It is
-                  unless this is false.
+                description: Whether to create the release namespace. Defaults to
+                  true.
                 nullable: true
                 type: boolean
               defaultNamespace:
-                description: The namespace of resources that name none.
+                description: The default namespace for resources.
                 nullable: true
                 type: string
               deleteCRDResources:
@@ -135,12 +136,12 @@ spec:
                 description: Bundles that must be in an accepted state on a cluster
                   before this one is deployed there.
                 items:
-                  description: BundleRef chooses bundles of the same namespace, by
+                  description: BundleRef selects bundles of the same namespace, by
                     name or by labels.
                   properties:
                     acceptedStates:
-                      description: The states in which the bundle counts as done.
-                        Without any, only Ready does.
+                      description: The states that satisfy the dependency. Defaults
+                        to Ready.
                       items:
                         description: BundleState is the state of a bundle on one cluster,
                           or the worst of several such states.
@@ -203,8 +204,7 @@ spec:
                 nullable: true
                 type: array
               diff:
-                description: What is left out when the cluster is compared with what
-                  was applied.
+                description: Differences that drift detection ignores.
                 nullable: true
                 properties:
                   comparePatches:
@@ -280,7 +280,7 @@ spec:
                   type: object
                 type: array
               forceSyncGeneration:
-                description: Deploys the bundle again whenever it changes.
+                description: Change this value to force a redeployment.
                 format: int64
                 type: integer
               helm:
@@ -295,13 +295,13 @@ spec:
                     nullable: true
                     type: string
                   disableDNS:
-                    description: Does not let charts look up names in DNS.
+                    description: Disables DNS lookups in chart templates.
                     type: boolean
                   disableDependencyUpdate:
                     description: Does not fetch the chart's dependencies.
                     type: boolean
                   disablePreProcess:
-                    description: Does not fill in templates in the values.
+                    description: Disables templating of values.
                     type: boolean
                   force:
                     description: Lets Helm replace resources that cannot be changed
@@ -331,14 +331,14 @@ spec:
                   templateValues:
                     additionalProperties:
                       type: string
-                    description: Values for the chart, as templates that are filled
-                      in per cluster.
+                    description: Values for the chart, as templates that are rendered
+                      for each cluster.
                     nullable: true
                     type: object
                   timeoutSeconds:
                     description: |-
-                      How long Helm waits until the resources are ready, in seconds. At 0 it waits for hooks only. A target with
-                      a number below 0 sets the bundle's number back to 0.
+                      How long Helm waits for resources to become ready, in seconds. At 0 it waits only for hooks. A negative value in a
+                      target resets the bundle's value to 0.
                     type: integer
                   values:
                     description: Values for the chart.
@@ -362,7 +362,7 @@ spec:
                           nullable: true
                           properties:
                             key:
-                              description: The key. It is values.yaml if it is empty.
+                              description: The key. Defaults to values.yaml.
                               nullable: true
                               type: string
                             name:
@@ -370,8 +370,8 @@ spec:
                               nullable: true
                               type: string
                             namespace:
-                              description: The namespace of the ConfigMap. That of
-                                the release if it is empty.
+                              description: The namespace of the ConfigMap. Defaults
+                                to the release namespace.
                               nullable: true
                               type: string
                           type: object
@@ -380,7 +380,7 @@ spec:
                           nullable: true
                           properties:
                             key:
-                              description: The key. It is values.yaml if it is empty.
+                              description: The key. Defaults to values.yaml.
                               nullable: true
                               type: string
                             name:
@@ -388,8 +388,8 @@ spec:
                               nullable: true
                               type: string
                             namespace:
-                              description: The namespace of the Secret. That of the
-                                release if it is empty.
+                              description: The namespace of the Secret. Defaults to
+                                the release namespace.
                               nullable: true
                               type: string
                           type: object
@@ -405,33 +405,32 @@ spec:
                     type: boolean
                 type: object
               helmOpOptions:
-                description: |-
-                  Access to the Helm repository. Its presence means that the agent fetches the chart itself, and resources
-                  are not used.
+                description: Access to the Helm repository. If set, the agent fetches
+                  the chart itself, and resources are not used.
                 nullable: true
                 properties:
                   helmOpCABundle:
-                    description: Certificates, in PEM, that the Helm repository is
-                      trusted by.
+                    description: PEM-encoded CA certificates for verifying the Helm
+                      repository.
                     format: byte
                     maxItems: 0
                     minItems: 1
                     nullable: true
                     type: string
                   helmOpInsecureSkipTLSVerify:
-                    description: Accepts any certificate of the Helm repository.
+                    description: Skips TLS certificate verification for the Helm repository.
                     type: boolean
                   helmOpSecretName:
-                    description: The secret with the credentials of the Helm repository.
+                    description: The Secret with the credentials of the Helm repository.
                     type: string
                 type: object
               ignore:
-                description: What is left out when the readiness of resources is judged.
+                description: Conditions that readiness checks ignore.
                 nullable: true
                 properties:
                   conditions:
-                    description: Conditions that are left out when all of the given
-                      fields are equal.
+                    description: Conditions to ignore. An entry matches if all of
+                      its fields are equal.
                     items:
                       additionalProperties:
                         type: string
@@ -460,15 +459,15 @@ spec:
               namespaceAnnotations:
                 additionalProperties:
                   type: string
-                description: 'The annotations of the release''s namespace. The whole
-                  set: others are removed.'
+                description: The annotations of the release's namespace. Any others
+                  are removed.
                 nullable: true
                 type: object
               namespaceLabels:
                 additionalProperties:
                   type: string
-                description: 'The labels of the release''s namespace. The whole set:
-                  others are removed.'
+                description: The labels of the release's namespace. Any others are
+                  removed.
                 nullable: true
                 type: object
               overwrites:
@@ -495,13 +494,12 @@ spec:
                   become OutOfSync instead.
                 type: boolean
               resources:
-                description: 'The files that are deployed: manifests, a chart, or
-                  what a chart is made with.'
+                description: 'The files to deploy: manifests, a Helm chart or a kustomization.'
                 items:
                   description: BundleResource is one file of a bundle.
                   properties:
                     content:
-                      description: The content, encoded as encoding says.
+                      description: The file content, in the specified encoding.
                       nullable: true
                       type: string
                     encoding:
@@ -516,8 +514,8 @@ spec:
                 nullable: true
                 type: array
               rolloutStrategy:
-                description: How many clusters are changed at a time, and in which
-                  groups.
+                description: How many clusters are updated at a time, and in which
+                  partitions.
                 nullable: true
                 properties:
                   autoPartitionSize:
@@ -531,13 +529,13 @@ spec:
                     nullable: true
                     x-kubernetes-int-or-string: true
                   autoPartitionThreshold:
-                    description: The number of clusters from which on partitions are
-                      made when none are given. It is 200 by default.
+                    description: The minimum number of clusters for automatic partitioning.
+                      Defaults to 200.
                     nullable: true
                     type: integer
                   maxNew:
-                    description: How many deployments are made in one pass. 50 by
-                      default.
+                    description: The maximum number of BundleDeployments created in
+                      one pass. Defaults to 50.
                     nullable: true
                     type: integer
                   maxRemoved:
@@ -696,8 +694,8 @@ spec:
                     type: array
                 type: object
               serviceAccount:
-                description: The service account in the agent's namespace on whose
-                  behalf the bundle is deployed.
+                description: The ServiceAccount in the agent's namespace that is used
+                  to deploy the bundle.
                 nullable: true
                 type: string
               targetCustomizationMode:
@@ -710,9 +708,8 @@ spec:
                 type: string
               targetRestrictions:
                 description: |-
-                  Limits the targets: a cluster that none of these matches never gets the bundle. Without any, there is no
-                  limit. If there are some, as many targets at the end of the list choose clusters, and those before them
-                  only customize.
+                  Restricts the bundle to clusters that match one of these entries. Empty means no restriction. With N restrictions,
+                  the last N targets select clusters, and earlier targets only customize options.
                 items:
                   description: BundleTargetRestriction allows clusters as targets,
                     by the same criteria as BundleTarget.
@@ -820,18 +817,17 @@ spec:
                       type: object
                       x-kubernetes-map-type: atomic
                     name:
-                      description: A name for people. It has no effect.
+                      description: A display name. It does not affect targeting.
                       nullable: true
                       type: string
                   type: object
                 type: array
               targets:
-                description: 'The clusters that get the bundle. The order matters:
-                  see targetCustomizationMode.'
+                description: 'The clusters to deploy to. The order matters: see targetCustomizationMode.'
                 items:
                   description: |-
-                    BundleTarget chooses clusters and changes the bundle's options for them. If several criteria are given, a
-                    cluster must match all of them; without any, none matches.
+                    BundleTarget selects clusters and changes the bundle's options for them. If several criteria are given, a cluster
+                    must match all of them; without any, none matches.
                   properties:
                     allowedTargetNamespaceSelector:
                       description: Restricts the namespaces that may be deployed to
@@ -984,27 +980,27 @@ spec:
                       type: object
                       x-kubernetes-map-type: atomic
                     correctDrift:
-                      description: What is done about changes that others make to
-                        the resources.
+                      description: 'Drift correction: how changes made outside Fleet
+                        are handled.'
                       properties:
                         enabled:
-                          description: Reverts such changes.
+                          description: Reverts drift.
                           type: boolean
                         force:
-                          description: Replaces resources that cannot be changed in
-                            place. This may delete and make them again.
+                          description: Replaces resources that cannot be updated in
+                            place. This may delete and recreate them.
                           type: boolean
                         keepFailHistory:
                           description: Keeps the Helm history of attempts that failed.
                           type: boolean
                       type: object
                     createNamespace:
-                      description: Whether the namespace of the release is created.
-                        It is unless this is false.
+                      description: Whether to create the release namespace. Defaults
+                        to true.
                       nullable: true
                       type: boolean
                     defaultNamespace:
-                      description: The namespace of resources that name none.
+                      description: The default namespace for resources.
                       nullable: true
                       type: string
                     deleteCRDResources:
@@ -1017,8 +1013,7 @@ spec:
                         is removed.
                       type: boolean
                     diff:
-                      description: What is left out when the cluster is compared with
-                        what was applied.
+                      description: Differences that drift detection ignores.
                       nullable: true
                       properties:
                         comparePatches:
@@ -1080,7 +1075,7 @@ spec:
                           type: array
                       type: object
                     doNotDeploy:
-                      description: Keeps the bundle from the clusters that match.
+                      description: Excludes the matching clusters from deployment.
                       type: boolean
                     downstreamResources:
                       description: Secrets and ConfigMaps of the bundle's namespace
@@ -1098,7 +1093,7 @@ spec:
                         type: object
                       type: array
                     forceSyncGeneration:
-                      description: Deploys the bundle again whenever it changes.
+                      description: Change this value to force a redeployment.
                       format: int64
                       type: integer
                     helm:
@@ -1113,13 +1108,13 @@ spec:
                           nullable: true
                           type: string
                         disableDNS:
-                          description: Does not let charts look up names in DNS.
+                          description: Disables DNS lookups in chart templates.
                           type: boolean
                         disableDependencyUpdate:
                           description: Does not fetch the chart's dependencies.
                           type: boolean
                         disablePreProcess:
-                          description: Does not fill in templates in the values.
+                          description: Disables templating of values.
                           type: boolean
                         force:
                           description: Lets Helm replace resources that cannot be
@@ -1151,13 +1146,13 @@ spec:
                           additionalProperties:
                             type: string
                           description: Values for the chart, as templates that are
-                            filled in per cluster.
+                            rendered for each cluster.
                           nullable: true
                           type: object
                         timeoutSeconds:
                           description: |-
-                            How long Helm waits until the resources are ready, in seconds. At 0 it waits for hooks only. A target with
-                            a number below 0 sets the bundle's number back to 0.
+                            How long Helm waits for resources to become ready, in seconds. At 0 it waits only for hooks. A negative value in a
+                            target resets the bundle's value to 0.
                           type: integer
                         values:
                           description: Values for the chart.
@@ -1182,8 +1177,7 @@ spec:
                                 nullable: true
                                 properties:
                                   key:
-                                    description: The key. It is values.yaml if it
-                                      is empty.
+                                    description: The key. Defaults to values.yaml.
                                     nullable: true
                                     type: string
                                   name:
@@ -1191,8 +1185,8 @@ spec:
                                     nullable: true
                                     type: string
                                   namespace:
-                                    description: The namespace of the ConfigMap. That
-                                      of the release if it is empty.
+                                    description: The namespace of the ConfigMap. Defaults
+                                      to the release namespace.
                                     nullable: true
                                     type: string
                                 type: object
@@ -1201,8 +1195,7 @@ spec:
                                 nullable: true
                                 properties:
                                   key:
-                                    description: The key. It is values.yaml if it
-                                      is empty.
+                                    description: The key. Defaults to values.yaml.
                                     nullable: true
                                     type: string
                                   name:
@@ -1210,8 +1203,8 @@ spec:
                                     nullable: true
                                     type: string
                                   namespace:
-                                    description: The namespace of the Secret. That
-                                      of the release if it is empty.
+                                    description: The namespace of the Secret. Defaults
+                                      to the release namespace.
                                     nullable: true
                                     type: string
                                 type: object
@@ -1227,13 +1220,12 @@ spec:
                           type: boolean
                       type: object
                     ignore:
-                      description: What is left out when the readiness of resources
-                        is judged.
+                      description: Conditions that readiness checks ignore.
                       nullable: true
                       properties:
                         conditions:
-                          description: Conditions that are left out when all of the
-                            given fields are equal.
+                          description: Conditions to ignore. An entry matches if all
+                            of its fields are equal.
                           items:
                             additionalProperties:
                               type: string
@@ -1255,7 +1247,7 @@ spec:
                           type: string
                       type: object
                     name:
-                      description: A name for people. One is made if none is given.
+                      description: A display name. Generated if empty.
                       type: string
                     namespace:
                       description: The namespace of all resources. Cluster-scoped
@@ -1265,15 +1257,15 @@ spec:
                     namespaceAnnotations:
                       additionalProperties:
                         type: string
-                      description: 'The annotations of the release''s namespace. The
-                        whole set: others are removed.'
+                      description: The annotations of the release's namespace. Any
+                        others are removed.
                       nullable: true
                       type: object
                     namespaceLabels:
                       additionalProperties:
                         type: string
-                      description: 'The labels of the release''s namespace. The whole
-                        set: others are removed.'
+                      description: The labels of the release's namespace. Any others
+                        are removed.
                       nullable: true
                       type: object
                     overwrites:
@@ -1296,8 +1288,8 @@ spec:
                         type: object
                       type: array
                     serviceAccount:
-                      description: The service account in the agent's namespace on
-                        whose behalf the bundle is deployed.
+                      description: The ServiceAccount in the agent's namespace that
+                        is used to deploy the bundle.
                       nullable: true
                       type: string
                     yaml:
@@ -1331,11 +1323,11 @@ spec:
                 type: object
             type: object
           status:
-            description: What has arrived.
+            description: The rollout status across all targeted clusters.
             properties:
               conditions:
-                description: Ready says, in its message, which clusters are not ready
-                  and why.
+                description: The bundle's conditions. The message of Ready lists the
+                  clusters that are not ready and why.
                 items:
                   properties:
                     lastTransitionTime:
@@ -1364,10 +1356,10 @@ spec:
                   type: object
                 type: array
               display:
-                description: What lists and user interfaces show.
+                description: Summary fields for kubectl and user interfaces.
                 properties:
                   readyClusters:
-                    description: Ready clusters of all clusters, as "x/y".
+                    description: Ready and total clusters, as "x/y".
                     nullable: true
                     type: string
                   state:
@@ -1387,11 +1379,11 @@ spec:
                 description: How many partitions may be unavailable.
                 type: integer
               newlyCreated:
-                description: How many deployments were made in the current pass of
-                  the rollout.
+                description: The number of BundleDeployments created in the current
+                  pass of the rollout.
                 type: integer
               observedGeneration:
-                description: The generation of the spec that this status is about.
+                description: The most recently reconciled generation of the spec.
                 format: int64
                 type: integer
               ociReference:
@@ -1401,41 +1393,42 @@ spec:
               partitions:
                 description: The partitions of the rollout, in their order.
                 items:
-                  description: PartitionStatus is how far a partition has come.
+                  description: PartitionStatus is the rollout progress of a partition.
                   properties:
                     count:
                       description: How many clusters the partition has.
                       type: integer
                     maxUnavailable:
-                      description: How many of them may be unavailable.
+                      description: The maximum number of unavailable clusters in the
+                        partition.
                       type: integer
                     name:
                       description: The name of the partition.
                       nullable: true
                       type: string
                     summary:
-                      description: How many of them are in which state.
+                      description: The number of clusters in each state.
                       properties:
                         desiredReady:
-                          description: All of them.
+                          description: The total number that should be ready.
                           type: integer
                         errApplied:
                           description: Failed to apply.
                           type: integer
                         modified:
-                          description: Applied and ready, but changed by others.
+                          description: Applied and ready, but modified outside Fleet.
                           type: integer
                         nonReadyResources:
                           description: Those that are not ready, at most ten.
                           items:
                             description: 'NonReadyResource is something that is not
-                              ready: a deployment, or a bundle.'
+                              ready: a BundleDeployment, or a bundle.'
                             properties:
                               bundleState:
-                                description: Its state.
+                                description: The state of the BundleDeployment.
                                 type: string
                               message:
-                                description: What is wrong, as far as it is known.
+                                description: A description of the problem, if known.
                                 type: string
                               modifiedStatus:
                                 description: Its resources that differ from what was
@@ -1450,11 +1443,12 @@ spec:
                                       nullable: true
                                       type: string
                                     delete:
-                                      description: The resource should not be there.
+                                      description: 'The resource is orphaned: it exists
+                                        but is no longer desired.'
                                       type: boolean
                                     exist:
-                                      description: A resource of that name is there,
-                                        and belongs to somebody else.
+                                      description: A resource with this name exists
+                                        but has another owner.
                                       type: boolean
                                     kind:
                                       description: The kind of the resource.
@@ -1475,8 +1469,8 @@ spec:
                                       nullable: true
                                       type: string
                                     patch:
-                                      description: The change that would make the
-                                        resource what it should be, as a JSON patch.
+                                      description: The JSON patch that would restore
+                                        the desired state.
                                       nullable: true
                                       type: string
                                   type: object
@@ -1511,7 +1505,8 @@ spec:
                                       nullable: true
                                       type: string
                                     summary:
-                                      description: Its state and why.
+                                      description: The resource's state and the reason
+                                        for it.
                                       properties:
                                         error:
                                           type: boolean
@@ -1545,11 +1540,11 @@ spec:
                           description: Applied, ready and unchanged.
                           type: integer
                         waitApplied:
-                          description: Told to the agent, but not applied yet.
+                          description: Rolled out to the agent, but not applied yet.
                           type: integer
                       type: object
                     unavailable:
-                      description: How many of them are unavailable.
+                      description: The number of unavailable clusters in the partition.
                       type: integer
                   type: object
                 type: array
@@ -1580,32 +1575,32 @@ spec:
                 nullable: true
                 type: array
               resourcesSha256Sum:
-                description: A digest of the resources that the current deployments
-                  were made from.
+                description: A digest of the resources that the current BundleDeployments
+                  were created from.
                 type: string
               summary:
-                description: How many clusters are in which state.
+                description: The number of clusters in each state.
                 properties:
                   desiredReady:
-                    description: All of them.
+                    description: The total number that should be ready.
                     type: integer
                   errApplied:
                     description: Failed to apply.
                     type: integer
                   modified:
-                    description: Applied and ready, but changed by others.
+                    description: Applied and ready, but modified outside Fleet.
                     type: integer
                   nonReadyResources:
                     description: Those that are not ready, at most ten.
                     items:
                       description: 'NonReadyResource is something that is not ready:
-                        a deployment, or a bundle.'
+                        a BundleDeployment, or a bundle.'
                       properties:
                         bundleState:
-                          description: Its state.
+                          description: The state of the BundleDeployment.
                           type: string
                         message:
-                          description: What is wrong, as far as it is known.
+                          description: A description of the problem, if known.
                           type: string
                         modifiedStatus:
                           description: Its resources that differ from what was applied.
@@ -1619,11 +1614,12 @@ spec:
                                 nullable: true
                                 type: string
                               delete:
-                                description: The resource should not be there.
+                                description: 'The resource is orphaned: it exists
+                                  but is no longer desired.'
                                 type: boolean
                               exist:
-                                description: A resource of that name is there, and
-                                  belongs to somebody else.
+                                description: A resource with this name exists but
+                                  has another owner.
                                 type: boolean
                               kind:
                                 description: The kind of the resource.
@@ -1644,8 +1640,8 @@ spec:
                                 nullable: true
                                 type: string
                               patch:
-                                description: The change that would make the resource
-                                  what it should be, as a JSON patch.
+                                description: The JSON patch that would restore the
+                                  desired state.
                                 nullable: true
                                 type: string
                             type: object
@@ -1680,7 +1676,8 @@ spec:
                                 nullable: true
                                 type: string
                               summary:
-                                description: Its state and why.
+                                description: The resource's state and the reason for
+                                  it.
                                 properties:
                                   error:
                                     type: boolean
@@ -1714,15 +1711,14 @@ spec:
                     description: Applied, ready and unchanged.
                     type: integer
                   waitApplied:
-                    description: Told to the agent, but not applied yet.
+                    description: Rolled out to the agent, but not applied yet.
                     type: integer
                 type: object
               unavailable:
                 description: How many clusters are not ready.
                 type: integer
               unavailablePartitions:
-                description: How many partitions have more unavailable clusters than
-                  they may.
+                description: The number of partitions that exceed their maxUnavailable.
                 type: integer
             type: object
         type: object

@@ -99,13 +99,13 @@ spec:
                 x-kubernetes-map-type: atomic
             type: object
           status:
-            description: How they are.
+            description: The aggregated status of the group's clusters.
             properties:
               clusterCount:
-                description: How many clusters there are.
+                description: The number of clusters.
                 type: integer
               conditions:
-                description: Processed and Ready.
+                description: The conditions Processed and Ready.
                 items:
                   properties:
                     lastTransitionTime:
@@ -134,15 +134,15 @@ spec:
                   type: object
                 type: array
               display:
-                description: What lists and user interfaces show.
+                description: Summary fields for kubectl and user interfaces.
                 properties:
                   readyBundles:
-                    description: Ready bundles of all bundles, as "x/y".
+                    description: Ready and total bundles, as "x/y".
                     nullable: true
                     type: string
                   readyClusters:
-                    description: Ready clusters of all clusters, as "x/y", and names
-                      of those that are not.
+                    description: Ready and total clusters, as "x/y", and names of
+                      those that are not.
                     nullable: true
                     type: string
                   state:
@@ -151,7 +151,7 @@ spec:
                     type: string
                 type: object
               nonReadyClusterCount:
-                description: How many of them are not ready.
+                description: The number of clusters that are not ready.
                 type: integer
               nonReadyClusters:
                 description: Names of clusters that are not ready, at most ten.
@@ -160,22 +160,22 @@ spec:
                 nullable: true
                 type: array
               resourceCounts:
-                description: How many resources on these clusters are in which state.
+                description: The number of resources on these clusters in each state.
                 properties:
                   desiredReady:
-                    description: All that should be there.
+                    description: The total number that should be ready.
                     type: integer
                   missing:
-                    description: Not there.
+                    description: Missing from the cluster.
                     type: integer
                   modified:
-                    description: Changed by others.
+                    description: Modified outside Fleet.
                     type: integer
                   notReady:
-                    description: There, but not ready.
+                    description: Present, but not ready.
                     type: integer
                   orphaned:
-                    description: There, but no longer wanted.
+                    description: Present, but no longer desired.
                     type: integer
                   ready:
                     description: Ready and unchanged.
@@ -188,28 +188,28 @@ spec:
                     type: integer
                 type: object
               summary:
-                description: How many bundles of these clusters are in which state.
+                description: The number of bundles of these clusters in each state.
                 properties:
                   desiredReady:
-                    description: All of them.
+                    description: The total number that should be ready.
                     type: integer
                   errApplied:
                     description: Failed to apply.
                     type: integer
                   modified:
-                    description: Applied and ready, but changed by others.
+                    description: Applied and ready, but modified outside Fleet.
                     type: integer
                   nonReadyResources:
                     description: Those that are not ready, at most ten.
                     items:
                       description: 'NonReadyResource is something that is not ready:
-                        a deployment, or a bundle.'
+                        a BundleDeployment, or a bundle.'
                       properties:
                         bundleState:
-                          description: Its state.
+                          description: The state of the BundleDeployment.
                           type: string
                         message:
-                          description: What is wrong, as far as it is known.
+                          description: A description of the problem, if known.
                           type: string
                         modifiedStatus:
                           description: Its resources that differ from what was applied.
@@ -223,11 +223,12 @@ spec:
                                 nullable: true
                                 type: string
                               delete:
-                                description: The resource should not be there.
+                                description: 'The resource is orphaned: it exists
+                                  but is no longer desired.'
                                 type: boolean
                               exist:
-                                description: A resource of that name is there, and
-                                  belongs to somebody else.
+                                description: A resource with this name exists but
+                                  has another owner.
                                 type: boolean
                               kind:
                                 description: The kind of the resource.
@@ -248,8 +249,8 @@ spec:
                                 nullable: true
                                 type: string
                               patch:
-                                description: The change that would make the resource
-                                  what it should be, as a JSON patch.
+                                description: The JSON patch that would restore the
+                                  desired state.
                                 nullable: true
                                 type: string
                             type: object
@@ -284,7 +285,8 @@ spec:
                                 nullable: true
                                 type: string
                               summary:
-                                description: Its state and why.
+                                description: The resource's state and the reason for
+                                  it.
                                 properties:
                                   error:
                                     type: boolean
@@ -318,7 +320,7 @@ spec:
                     description: Applied, ready and unchanged.
                     type: integer
                   waitApplied:
-                    description: Told to the agent, but not applied yet.
+                    description: Rolled out to the agent, but not applied yet.
                     type: integer
                 type: object
             type: object

@@ -23,8 +23,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          ClusterRegistration is an agent's request to register its cluster. The agent makes it with the account of a
-          ClusterRegistrationToken; the hub answers with an account of the cluster's own.
+          ClusterRegistration is an agent's request to register its cluster. The agent creates it using the ServiceAccount of a
+          ClusterRegistrationToken, and the hub responds with a credential for that cluster alone.
         properties:
           apiVersion:
             description: |-
@@ -44,21 +44,19 @@ spec:
           metadata:
             type: object
           spec:
-            description: What the agent says. Nothing in it is to be believed unless
-              it is proved.
+            description: The agent's claims. They are untrusted until verified.
             properties:
               agent:
-                description: The agent that asks, and the options that it was installed
-                  with.
+                description: The version and installation options of the requesting
+                  agent.
                 properties:
                   options:
-                    description: |-
-                      The options that the agent was installed with. A new Cluster takes them over, so that it keeps running as
-                      it does.
+                    description: The options that the agent was installed with. They
+                      are copied to a new Cluster so that the agent keeps them.
                     properties:
                       affinity:
-                        description: The agent's affinity, if it is not the usual
-                          one.
+                        description: The agent's affinity, if it differs from the
+                          default.
                         properties:
                           nodeAffinity:
                             description: Describes node affinity scheduling rules
@@ -988,8 +986,7 @@ spec:
                             type: object
                         type: object
                       envVars:
-                        description: Environment variables beyond those that every
-                          agent has.
+                        description: Additional environment variables of the agent.
                         items:
                           description: EnvVar represents an environment variable present
                             in a Container.
@@ -1151,8 +1148,7 @@ spec:
                         maxItems: 2048
                         type: array
                       hostNetwork:
-                        description: Whether the agent runs in the network of its
-                          node.
+                        description: Whether the agent runs in the host network.
                         type: boolean
                       pullSecrets:
                         description: Secrets for pulling the agent's image.
@@ -1175,7 +1171,7 @@ spec:
                         maxItems: 16384
                         type: array
                       resources:
-                        description: Resources that the agent requests and may use.
+                        description: Resource requests and limits of the agent.
                         properties:
                           claims:
                             description: |-
@@ -1236,7 +1232,7 @@ spec:
                             type: object
                         type: object
                       tolerations:
-                        description: Tolerations beyond those that every agent has.
+                        description: Additional tolerations of the agent.
                         items:
                           description: |-
                             The pod this Toleration is attached to tolerates any taint that matches
@@ -1289,7 +1285,7 @@ spec:
                 nullable: true
                 type: string
               clientRandom:
-                description: Chosen by the agent, and part of the name of the secret
+                description: Chosen by the agent, and part of the name of the Secret
                   with its credential.
                 maxLength: 512
                 nullable: true
@@ -1297,16 +1293,17 @@ spec:
               clusterLabels:
                 additionalProperties:
                   type: string
-                description: Labels for the Cluster, if the request leads to a new
-                  one.
+                description: Labels for the Cluster, if the request creates one.
                 maxProperties: 256
                 nullable: true
                 type: object
                 x-kubernetes-validations:
-                - message: a key may have 1268 characters and a value 252
+                - message: keys must be at most 1268 characters and values at most
+                    252
                   rule: self.all(key, size(key) <= 1268 && size(self[key]) <= 252)
               identity:
-                description: What the cluster is bound to, if the request is granted.
+                description: The identity that the Cluster is bound to if the request
+                  is granted.
                 properties:
                   clusterUID:
                     description: The UID of the namespace kube-system of the agent's
@@ -1314,8 +1311,8 @@ spec:
                     maxLength: 1024
                     type: string
                   publicKey:
-                    description: The agent's public key. The credential is sealed
-                      to it, so that only this agent can read it.
+                    description: The agent's public key. The credential is encrypted
+                      with it, so that only this agent can read it.
                     maxLength: 256
                     type: string
                   requester:
@@ -1325,31 +1322,31 @@ spec:
                 type: object
             type: object
           status:
-            description: What the hub has made of it.
+            description: The hub's decision and the credentials it issued.
             properties:
               approval:
-                description: What a person has decided about a request that is not
-                  granted by itself.
+                description: An administrator's decision on a request that is not
+                  granted automatically.
                 properties:
                   by:
-                    description: Who decided.
+                    description: The user who made the decision.
                     maxLength: 1024
                     type: string
                   decision:
                     description: |-
-                      Approve grants the request. Replace grants it and binds the cluster to the new identity, which ends the
-                      access of the old one. Deny refuses it.
+                      Approve grants the request. Replace grants it and binds the cluster to the new identity, which revokes the old one.
+                      Deny refuses it.
                     enum:
                     - approve
                     - replace
                     - deny
                     type: string
                   reason:
-                    description: Why, in that person's words.
+                    description: The reason given for the decision.
                     maxLength: 4096
                     type: string
                   time:
-                    description: When.
+                    description: When the decision was made.
                     format: date-time
                     maxItems: 0
                     minItems: 1
@@ -1361,8 +1358,8 @@ spec:
                 nullable: true
                 type: string
               conditions:
-                description: Granted, CredentialReady and CredentialUsed. Their messages
-                  say what is awaited.
+                description: The conditions Granted, CredentialReady and CredentialUsed.
+                  Their messages report what is pending.
                 items:
                   properties:
                     lastTransitionTime:
@@ -1391,40 +1388,40 @@ spec:
                   type: object
                 type: array
               credentials:
-                description: The credentials that were made for the agent and may
-                  still be in use, the newest last.
+                description: The credentials issued to the agent that may still be
+                  in use, newest last.
                 items:
-                  description: CredentialRecord is a credential that was made for
-                    an agent, without the credential.
+                  description: CredentialRecord describes a credential issued to an
+                    agent. It does not contain the credential.
                   properties:
                     accountUID:
-                      description: The UID of the service account that the token belongs
+                      description: The UID of the ServiceAccount that the token belongs
                         to.
                       type: string
                     digest:
                       description: |-
-                        The first 16 hexadecimal digits of the token's SHA-256. The agent's heartbeat shows the same of the token
-                        that it uses.
+                        The first 16 hexadecimal digits of the token's SHA-256. The agent's heartbeat reports the same digest for the token
+                        in use.
                       maxLength: 16
                       pattern: ^[0-9a-f]*$
                       type: string
                     expires:
-                      description: When the token ends. Empty if it does not.
+                      description: When the token expires. Empty if it does not.
                       format: date-time
                       maxItems: 0
                       minItems: 1
                       pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?Z$
                       type: string
                     issued:
-                      description: When the token was made.
+                      description: When the token was issued.
                       format: date-time
                       maxItems: 0
                       minItems: 1
                       pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?Z$
                       type: string
                     type:
-                      description: TokenRequest for a token that ends and is renewed,
-                        Secret for one that does not end.
+                      description: TokenRequest for a token that expires and is renewed,
+                        Secret for one that never expires.
                       enum:
                       - TokenRequest
                       - Secret

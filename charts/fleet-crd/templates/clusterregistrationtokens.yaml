@@ -20,8 +20,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          ClusterRegistrationToken lets agents register clusters in its namespace. The secret of the same name holds
-          the values that the agent's chart needs for it.
+          ClusterRegistrationToken lets agents register clusters in its namespace. The Secret of the same name holds the values
+          that the agent's chart needs for it.
         properties:
           apiVersion:
             description: |-
@@ -41,18 +41,18 @@ spec:
           metadata:
             type: object
           spec:
-            description: How long and for whom the token is good.
+            description: The token's lifetime and restrictions.
             properties:
               allowedLabels:
                 description: |-
-                  Keys of labels that requests may give to a new Cluster. If this is absent, all keys are allowed but those
-                  that are reserved; if it is empty, none is.
+                  Label keys that requests may set on a new Cluster. If unset, all unreserved keys are allowed; an empty list allows
+                  none.
                 items:
                   type: string
                 type: array
               clientIDs:
                 description: The only client IDs that can be registered with the token.
-                  There is no limit without any.
+                  Empty means no restriction.
                 items:
                   type: string
                 type: array
@@ -61,25 +61,24 @@ spec:
                 maxLength: 253
                 type: string
                 x-kubernetes-validations:
-                - message: 'must be a name that a Cluster can have: lower case letters,
-                    digits, ''-'' and ''.'''
+                - message: 'must be a valid Cluster name: lower case letters, digits,
+                    ''-'' and ''.'''
                   rule: self == '' || self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
               maxUses:
                 description: |-
-                  How many requests are granted with the token. If this is empty, registration.maxUses of
-                  the hub's configuration is the limit, if that is set. A request counts when the hub
-                  decides to grant it, before its Cluster is made, and stays counted when it is gone.
+                  The maximum number of requests granted with the token. Defaults to the hub's registration.maxUses, if set. A request
+                  counts once the hub decides to grant it, before its Cluster is created, and still counts after it is deleted.
                 format: int32
                 maximum: 1000
                 minimum: 1
                 type: integer
               requireApproval:
-                description: Requests wait until a person approves them, with `fleet
+                description: Requires manual approval of each request with `fleet
                   registration approve`.
                 type: boolean
               ttl:
-                description: How long after its creation the token ends. It does not
-                  end if this is empty or 0.
+                description: The token's lifetime from its creation. If empty or 0,
+                  it never expires.
                 maxLength: 32
                 minLength: 1
                 nullable: true
@@ -91,10 +90,10 @@ spec:
                     && duration(self) <= duration('2562047h'))
             type: object
           status:
-            description: Where the token's secret is and when it ends.
+            description: The token's Secret, expiry and usage.
             properties:
               conditions:
-                description: Ready, ProvenanceEnforced and RequestsAccepted.
+                description: The conditions Ready, ProvenanceEnforced and RequestsAccepted.
                 items:
                   properties:
                     lastTransitionTime:
@@ -123,19 +122,19 @@ spec:
                   type: object
                 type: array
               expires:
-                description: When the token ends. Empty if it does not.
+                description: When the token expires. Empty if it does not.
                 format: date-time
                 maxItems: 0
                 minItems: 1
                 pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?Z$
                 type: string
               secretName:
-                description: The secret with the values for the agent's chart, once
+                description: The Secret with the values for the agent's chart, once
                   it can be used.
                 nullable: true
                 type: string
               usedBy:
-                description: The UIDs of these requests.
+                description: The UIDs of the requests granted with the token.
                 items:
                   maxLength: 64
                   type: string

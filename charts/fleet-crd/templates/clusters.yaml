@@ -25,7 +25,8 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: Cluster is a Kubernetes cluster that is managed, or is to be.
+        description: Cluster is a downstream Kubernetes cluster that is registered
+          with the hub, or waiting to be.
         properties:
           apiVersion:
             description: |-
@@ -1154,7 +1155,7 @@ spec:
                 nullable: true
                 type: array
               agentResources:
-                description: Resources that the agent requests and may use.
+                description: Resource requests and limits of the agent.
                 nullable: true
                 properties:
                   claims:
@@ -1216,22 +1217,23 @@ spec:
                     type: object
                 type: object
               agentSchedulingCustomization:
-                description: A priority class and a disruption budget for the agent.
+                description: A PriorityClass and a PodDisruptionBudget for the agent.
                 nullable: true
                 properties:
                   podDisruptionBudget:
-                    description: A disruption budget that is made for the agent.
+                    description: A PodDisruptionBudget to create for the agent.
                     properties:
                       maxUnavailable:
                         description: 'How many pods may be evicted: a number, or a
                           percentage.'
                         type: string
                       minAvailable:
-                        description: 'How many pods must stay: a number, or a percentage.'
+                        description: 'How many pods must remain available: a number,
+                          or a percentage.'
                         type: string
                     type: object
                   priorityClass:
-                    description: A priority class that is made for the agent.
+                    description: A PriorityClass to create for the agent.
                     properties:
                       preemptionPolicy:
                         description: Whether other pods are evicted for the agent.
@@ -1283,30 +1285,28 @@ spec:
                 nullable: true
                 type: array
               clientID:
-                description: Identifies the cluster when its agent registers. One
-                  is made if none is given.
+                description: Identifies the cluster when its agent registers. Generated
+                  if empty.
                 nullable: true
                 type: string
               hostNetwork:
-                description: Runs the agent in the network of its node.
+                description: Runs the agent in the host network.
                 nullable: true
                 type: boolean
               kubeConfigSecret:
-                description: |-
-                  The secret with a kubeconfig of the cluster, which the hub installs the agent with. Empty if the agent is
-                  installed there by other means and registers by itself.
+                description: The Secret with a kubeconfig that the hub uses to install
+                  the agent. Leave empty for agent-initiated registration.
                 nullable: true
                 type: string
               kubeConfigSecretNamespace:
-                description: The namespace of that secret. It is the Cluster's own
-                  if empty.
+                description: The namespace of kubeConfigSecret. Defaults to the Cluster's
+                  namespace.
                 nullable: true
                 type: string
               onDelete:
                 description: |-
-                  What happens to the bundles on the cluster when this object is deleted: keep leaves them there, remove
-                  uninstalls them first, for as long as the hub is configured to wait for that. Empty means what the hub is
-                  configured to do.
+                  What happens to deployed bundles when this Cluster is deleted: keep leaves them installed, and remove uninstalls
+                  them first, waiting up to the hub's clusterOnDeleteTimeout. Defaults to the hub's clusterOnDelete.
                 enum:
                 - ""
                 - keep
@@ -1316,17 +1316,16 @@ spec:
                 description: Stops changes of bundles from reaching the cluster.
                 type: boolean
               privateRepoURL:
-                description: A registry that is put before the names of images.
+                description: A registry to prefix image names with.
                 nullable: true
                 type: string
               redeployAgentGeneration:
-                description: Deploys the agent again whenever it changes.
+                description: Change this value to redeploy the agent.
                 format: int64
                 type: integer
               revoked:
-                description: |-
-                  Takes the cluster's access to the hub away and keeps it away, until this is false again. Its agent can
-                  neither connect nor register anew.
+                description: Revokes the cluster's access to the hub. While true,
+                  its agent can neither connect nor register again.
                 type: boolean
               templateValues:
                 description: Values for templates in Helm values, as .ClusterValues.
@@ -1335,25 +1334,25 @@ spec:
                 x-kubernetes-preserve-unknown-fields: true
             type: object
           status:
-            description: How the cluster is.
+            description: The observed state of the cluster.
             properties:
               activeSchedule:
-                description: That Schedule allows changes at the moment.
+                description: The cluster's Schedule currently allows deployments.
                 type: boolean
               agent:
-                description: What the agent says about itself.
+                description: The status reported by the agent.
                 properties:
                   bundles:
-                    description: The bundles that the agent has to do with. Absent
-                      while it does not know them.
+                    description: The bundles that the agent manages. Unset until the
+                      agent has listed them.
                     properties:
                       count:
-                        description: 'How many there are: those that the hub has for
-                          the cluster, and those that are still to be removed.'
+                        description: The number of bundles assigned to the cluster
+                          or waiting to be uninstalled.
                         type: integer
                       removing:
-                        description: Those that are still to be removed, at most 10
-                          of them.
+                        description: The bundles waiting to be uninstalled, at most
+                          10.
                         items:
                           maxLength: 64
                           type: string
@@ -1362,11 +1361,11 @@ spec:
                     type: object
                   generation:
                     description: The digest of the options that the agent's pod was
-                      made with. It is the value of GENERATION there.
+                      created with, from its GENERATION environment variable.
                     maxLength: 64
                     type: string
                   lastSeen:
-                    description: When the agent wrote this.
+                    description: When the agent last checked in.
                     format: date-time
                     maxItems: 0
                     minItems: 1
@@ -1379,19 +1378,19 @@ spec:
                     nullable: true
                     type: string
                   upgrade:
-                    description: Why a new pod of the agent has not taken over. Empty
-                      while all is well.
+                    description: Why a new agent pod has not taken over. Empty unless
+                      an upgrade has a problem.
                     properties:
                       message:
-                        description: The reason, in a sentence.
+                        description: A human-readable message.
                         maxLength: 256
                         type: string
                       reason:
-                        description: The reason, in one word.
+                        description: A machine-readable reason.
                         maxLength: 64
                         type: string
                       since:
-                        description: Since when it is so.
+                        description: When this state began.
                         format: date-time
                         maxItems: 0
                         minItems: 1
@@ -1404,68 +1403,68 @@ spec:
                     type: string
                 type: object
               agentAffinityHash:
-                description: Unused. It stays for programs that read it.
+                description: Unused. Kept for API compatibility.
                 type: string
               agentConfigChanged:
-                description: Set by a program to have the agent deployed anew; the
-                  hub clears it then.
+                description: Set by a client to redeploy the agent. The hub clears
+                  it afterwards.
                 type: boolean
               agentDeployedGeneration:
-                description: The redeployAgentGeneration that the agent was deployed
-                  with last.
+                description: The redeployAgentGeneration that the agent was last deployed
+                  with.
                 format: int64
                 nullable: true
                 type: integer
               agentEnvVarsHash:
-                description: Unused. It stays for programs that read it.
+                description: Unused. Kept for API compatibility.
                 nullable: true
                 type: string
               agentHostNetwork:
-                description: Unused. It stays for programs that read it.
+                description: Unused. Kept for API compatibility.
                 nullable: true
                 type: boolean
               agentMigrated:
-                description: Unused. It stays for programs that read it.
+                description: Unused. Kept for API compatibility.
                 type: boolean
               agentNamespaceMigrated:
-                description: Unused. It stays for programs that read it.
+                description: Unused. Kept for API compatibility.
                 type: boolean
               agentPrivateRepoURL:
-                description: Unused. It stays for programs that read it.
+                description: Unused. Kept for API compatibility.
                 nullable: true
                 type: string
               agentResourcesHash:
-                description: Unused. It stays for programs that read it.
+                description: Unused. Kept for API compatibility.
                 nullable: true
                 type: string
               agentSchedulingCustomizationHash:
-                description: Unused. It stays for programs that read it.
+                description: Unused. Kept for API compatibility.
                 type: string
               agentTLSMode:
-                description: 'How the agent that was deployed last decides what it
-                  trusts: strict or system-store.'
+                description: 'The TLS mode that the agent was last deployed with:
+                  strict or system-store.'
                 nullable: true
                 type: string
               agentTolerationsHash:
-                description: Unused. It stays for programs that read it.
+                description: Unused. Kept for API compatibility.
                 nullable: true
                 type: string
               apiServerCAHash:
-                description: A digest of the hub's CA that the agent was deployed
-                  with last.
+                description: A digest of the hub's CA that the agent was last deployed
+                  with.
                 nullable: true
                 type: string
               apiServerURL:
-                description: The URL of the hub that the agent was deployed with last.
+                description: The URL of the hub that the agent was last deployed with.
                 nullable: true
                 type: string
               cattleNamespaceMigrated:
-                description: Unused. It stays for programs that read it.
+                description: Unused. Kept for API compatibility.
                 type: boolean
               conditions:
                 description: |-
-                  Registered, AgentConnected, CredentialValid, Revoked, Unique, AgentUpgraded, Imported, Reconciled, Processed and
-                  Ready.
+                  The conditions Registered, AgentConnected, CredentialValid, Revoked, Unique, AgentUpgraded, Imported, Reconciled,
+                  Processed and Ready.
                 items:
                   properties:
                     lastTransitionTime:
@@ -1494,42 +1493,42 @@ spec:
                   type: object
                 type: array
               credential:
-                description: The credential of the agent, and what else ends some
-                  day.
+                description: The type of the agent's credential, and the expiry dates
+                  of credentials and CAs.
                 properties:
                   expires:
-                    description: When the agent's credential ends. Empty if it does
-                      not.
+                    description: When the agent's credential expires. Empty if it
+                      does not.
                     format: date-time
                     maxItems: 0
                     minItems: 1
                     pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?Z$
                     type: string
                   hubCAExpires:
-                    description: When the hub's CA ends that the agent trusts.
+                    description: When the hub CA that the agent trusts expires.
                     format: date-time
                     maxItems: 0
                     minItems: 1
                     pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?Z$
                     type: string
                   kubeconfigCAExpires:
-                    description: When the cluster's CA in the kubeconfig secret ends.
+                    description: When the cluster's CA in the kubeconfig Secret expires.
                     format: date-time
                     maxItems: 0
                     minItems: 1
                     pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?Z$
                     type: string
                   kubeconfigExpires:
-                    description: When the credential in the kubeconfig secret ends,
-                      as far as it can be told.
+                    description: When the credential in the kubeconfig Secret expires,
+                      if known.
                     format: date-time
                     maxItems: 0
                     minItems: 1
                     pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?Z$
                     type: string
                   type:
-                    description: TokenRequest for a token that ends and is renewed,
-                      Secret for one that does not end.
+                    description: TokenRequest for a token that expires and is renewed,
+                      Secret for one that never expires.
                     type: string
                 type: object
               desiredReadyGitRepos:
@@ -1539,20 +1538,20 @@ spec:
                 description: How many HelmOps the cluster has.
                 type: integer
               display:
-                description: What lists and user interfaces show.
+                description: Summary fields for kubectl and user interfaces.
                 properties:
                   readyBundles:
-                    description: Ready bundles of all bundles, as "x/y".
+                    description: Ready and total bundles, as "x/y".
                     type: string
                   state:
                     description: The worst state of a bundle, or WaitCheckIn before
-                      the agent has shown up.
+                      the agent's first check-in.
                     nullable: true
                     type: string
                 type: object
               garbageCollectionInterval:
-                description: How often the agent that was deployed last looks for
-                  releases that belong to no bundle.
+                description: The garbage collection interval for orphaned Helm releases
+                  that the agent was last deployed with.
                 maxLength: 32
                 minLength: 1
                 type: string
@@ -1573,16 +1572,15 @@ spec:
                     pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?Z$
                     type: string
                   clusterUID:
-                    description: The UID of the cluster's namespace kube-system. A
-                      cluster whose agent registered by itself only claims it.
+                    description: The UID of the cluster's kube-system namespace. It
+                      is not verified for agent-initiated registration.
                     type: string
                   keyFingerprint:
                     description: The fingerprint of the agent's public key.
                     type: string
                 type: object
               namespace:
-                description: The namespace on the hub that belongs to the cluster.
-                  Its bundle deployments lie there.
+                description: The cluster's namespace on the hub, which holds its BundleDeployments.
                 type: string
               readyGitRepos:
                 description: How many GitRepos are ready on the cluster.
@@ -1591,22 +1589,22 @@ spec:
                 description: How many HelmOps are ready on the cluster.
                 type: integer
               resourceCounts:
-                description: How many resources are in which state.
+                description: The number of resources in each state.
                 properties:
                   desiredReady:
-                    description: All that should be there.
+                    description: The total number that should be ready.
                     type: integer
                   missing:
-                    description: Not there.
+                    description: Missing from the cluster.
                     type: integer
                   modified:
-                    description: Changed by others.
+                    description: Modified outside Fleet.
                     type: integer
                   notReady:
-                    description: There, but not ready.
+                    description: Present, but not ready.
                     type: integer
                   orphaned:
-                    description: There, but no longer wanted.
+                    description: Present, but no longer desired.
                     type: integer
                   ready:
                     description: Ready and unchanged.
@@ -1622,28 +1620,28 @@ spec:
                 description: A Schedule applies to the cluster.
                 type: boolean
               summary:
-                description: How many bundles are in which state.
+                description: The number of bundles in each state.
                 properties:
                   desiredReady:
-                    description: All of them.
+                    description: The total number that should be ready.
                     type: integer
                   errApplied:
                     description: Failed to apply.
                     type: integer
                   modified:
-                    description: Applied and ready, but changed by others.
+                    description: Applied and ready, but modified outside Fleet.
                     type: integer
                   nonReadyResources:
                     description: Those that are not ready, at most ten.
                     items:
                       description: 'NonReadyResource is something that is not ready:
-                        a deployment, or a bundle.'
+                        a BundleDeployment, or a bundle.'
                       properties:
                         bundleState:
-                          description: Its state.
+                          description: The state of the BundleDeployment.
                           type: string
                         message:
-                          description: What is wrong, as far as it is known.
+                          description: A description of the problem, if known.
                           type: string
                         modifiedStatus:
                           description: Its resources that differ from what was applied.
@@ -1657,11 +1655,12 @@ spec:
                                 nullable: true
                                 type: string
                               delete:
-                                description: The resource should not be there.
+                                description: 'The resource is orphaned: it exists
+                                  but is no longer desired.'
                                 type: boolean
                               exist:
-                                description: A resource of that name is there, and
-                                  belongs to somebody else.
+                                description: A resource with this name exists but
+                                  has another owner.
                                 type: boolean
                               kind:
                                 description: The kind of the resource.
@@ -1682,8 +1681,8 @@ spec:
                                 nullable: true
                                 type: string
                               patch:
-                                description: The change that would make the resource
-                                  what it should be, as a JSON patch.
+                                description: The JSON patch that would restore the
+                                  desired state.
                                 nullable: true
                                 type: string
                             type: object
@@ -1718,7 +1717,8 @@ spec:
                                 nullable: true
                                 type: string
                               summary:
-                                description: Its state and why.
+                                description: The resource's state and the reason for
+                                  it.
                                 properties:
                                   error:
                                     type: boolean
@@ -1752,7 +1752,7 @@ spec:
                     description: Applied, ready and unchanged.
                     type: integer
                   waitApplied:
-                    description: Told to the agent, but not applied yet.
+                    description: Rolled out to the agent, but not applied yet.
                     type: integer
                 type: object
             type: object

@@ -16,8 +16,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          Content is the resources of a bundle, compressed. Its name is a digest of what it holds, and whoever knows
-          the name may read it.
+          Content holds the compressed resources of a bundle. Its name is a digest of the data, and any agent that knows the
+          name can read it.
         properties:
           apiVersion:
             description: |-
@@ -47,10 +47,10 @@ spec:
             description: The SHA-256 of the content.
             type: string
           status:
-            description: Who needs the content.
+            description: The usage of the Content.
             properties:
               referenceCount:
-                description: How many bundle deployments refer to the content.
+                description: How many BundleDeployments refer to the content.
                 type: integer
             type: object
         type: object

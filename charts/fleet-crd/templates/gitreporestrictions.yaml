@@ -22,12 +22,11 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: |-
-          GitRepoRestriction limits what GitRepos of its namespace may ask for, and says what they get if they ask
-          for nothing.
+        description: GitRepoRestriction sets restrictions and defaults for the GitRepos
+          in its namespace.
         properties:
           allowedClientSecretNames:
-            description: The secrets with credentials that may be named.
+            description: The Secrets with credentials that are allowed.
             items:
               type: string
             nullable: true
@@ -39,7 +38,7 @@ spec:
             nullable: true
             type: array
           allowedServiceAccounts:
-            description: The service accounts that may be named.
+            description: The ServiceAccounts that are allowed.
             items:
               type: string
             nullable: true
@@ -107,11 +106,11 @@ spec:
               More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources
             type: string
           defaultClientSecretName:
-            description: The secret with credentials of GitRepos that name none.
+            description: The default Secret with credentials for GitRepos.
             nullable: true
             type: string
           defaultServiceAccount:
-            description: The service account of GitRepos that name none.
+            description: The default ServiceAccount for GitRepos.
             nullable: true
             type: string
           kind:

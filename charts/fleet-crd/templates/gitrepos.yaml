@@ -30,7 +30,7 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: GitRepo is a Git repository that bundles are made from.
+        description: GitRepo is a Git repository that bundles are built from.
         properties:
           apiVersion:
             description: |-
@@ -50,49 +50,49 @@ spec:
           metadata:
             type: object
           spec:
-            description: Which repository, which part of it, and for which clusters.
+            description: The repository, paths and target clusters.
             properties:
               branch:
                 description: The branch that is followed.
                 nullable: true
                 type: string
               bundles:
-                description: Bundles that are made from a directory and a file of
+                description: Bundles that are built from a directory and a file of
                   options, instead of paths.
                 items:
-                  description: BundlePath is a directory that a bundle is made from.
+                  description: BundlePath is a directory that a bundle is built from.
                   properties:
                     base:
                       description: The directory.
                       type: string
                     options:
-                      description: The file of options, relative to the directory.
-                        It is fleet.yaml if empty.
+                      description: The options file, relative to the directory. Defaults
+                        to fleet.yaml.
                       nullable: true
                       type: string
                   type: object
                 type: array
               caBundle:
-                description: Certificates, in PEM, that the repository is trusted
-                  by.
+                description: PEM-encoded CA certificates for verifying the repository.
                 format: byte
                 maxItems: 0
                 minItems: 1
                 nullable: true
                 type: string
               clientSecretName:
-                description: The secret with the credentials of the repository.
+                description: The Secret with the credentials of the repository.
                 nullable: true
                 type: string
               correctDrift:
-                description: What is done about changes that others make to the resources.
+                description: 'Drift correction: how changes made outside Fleet are
+                  handled.'
                 properties:
                   enabled:
-                    description: Reverts such changes.
+                    description: Reverts drift.
                     type: boolean
                   force:
-                    description: Replaces resources that cannot be changed in place.
-                      This may delete and make them again.
+                    description: Replaces resources that cannot be updated in place.
+                      This may delete and recreate them.
                     type: boolean
                   keepFailHistory:
                     description: Keeps the Helm history of attempts that failed.
@@ -103,26 +103,24 @@ spec:
                   is removed.
                 type: boolean
               disablePolling:
-                description: Does not ask the repository for changes. Only webhooks
-                  announce them then.
+                description: Disables polling, so that only webhooks report new commits.
                 type: boolean
               forceSyncGeneration:
-                description: Reads the repository again whenever it changes.
+                description: Change this value to force a sync.
                 format: int64
                 type: integer
               helmRepoURLRegex:
-                description: |-
-                  The Helm repositories that get those credentials, as a regular expression for their URLs. Without it, none
-                  does.
+                description: A regular expression for the Helm repository URLs that
+                  receive the Helm credentials. If empty, they are never sent.
                 nullable: true
                 type: string
               helmSecretName:
-                description: The secret with the credentials of Helm repositories
+                description: The Secret with the credentials of Helm repositories
                   that bundles refer to.
                 nullable: true
                 type: string
               helmSecretNameForPaths:
-                description: The secret with credentials of Helm repositories for
+                description: The Secret with credentials of Helm repositories for
                   each path.
                 nullable: true
                 type: string
@@ -150,19 +148,19 @@ spec:
                   rule: self == '0' || (self.matches('^(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µs|ms|s|m|h))+$')
                     && duration(self) <= duration('2562047h'))
               insecureSkipTLSVerify:
-                description: Accepts any certificate of the repository.
+                description: Skips TLS certificate verification for the repository.
                 type: boolean
               keepResources:
                 description: Leaves the resources on the clusters when the repository
                   is removed.
                 type: boolean
               ociRegistrySecret:
-                description: The secret with the address and credentials of an OCI
+                description: The Secret with the address and credentials of an OCI
                   registry that stores the bundles.
                 type: string
               paths:
-                description: The directories that bundles are made from. Without any,
-                  it is the root of the repository.
+                description: The directories to build bundles from. Defaults to the
+                  repository root.
                 items:
                   type: string
                 nullable: true
@@ -171,7 +169,7 @@ spec:
                 description: Stops changes of the repository from reaching bundles.
                 type: boolean
               pollingInterval:
-                description: How often the repository is asked for changes.
+                description: How often the repository is polled for changes.
                 maxLength: 32
                 minLength: 1
                 nullable: true
@@ -190,7 +188,7 @@ spec:
                 nullable: true
                 type: string
               serviceAccount:
-                description: The service account on whose behalf the bundles are deployed.
+                description: The ServiceAccount used to deploy the bundles.
                 nullable: true
                 type: string
               targetNamespace:
@@ -202,8 +200,8 @@ spec:
                 description: The clusters that get the bundles.
                 items:
                   description: |-
-                    GitTarget chooses clusters. If several criteria are given, a cluster must match all of them; without any,
-                    none matches.
+                    GitTarget selects clusters. If several criteria are given, a cluster must match all of them; without any, none
+                    matches.
                   properties:
                     clusterGroup:
                       description: The name of a ClusterGroup.
@@ -308,26 +306,26 @@ spec:
                       type: object
                       x-kubernetes-map-type: atomic
                     name:
-                      description: A name for people. It has no effect.
+                      description: A display name. It does not affect targeting.
                       nullable: true
                       type: string
                   type: object
                 type: array
               webhookSecret:
-                description: The secret that webhooks for this repository are verified
+                description: The Secret that webhooks for this repository are verified
                   with.
                 type: string
             required:
             - repo
             type: object
           status:
-            description: What has come of it.
+            description: The sync and deployment status.
             properties:
               commit:
-                description: The commit that the bundles were made from.
+                description: The commit that the bundles were built from.
                 type: string
               conditions:
-                description: Ready, and what the kind adds.
+                description: Ready, and conditions specific to the kind.
                 items:
                   properties:
                     lastTransitionTime:
@@ -356,29 +354,29 @@ spec:
                   type: object
                 type: array
               desiredReadyClusters:
-                description: How many clusters there are.
+                description: The number of clusters.
                 type: integer
               display:
-                description: What lists and user interfaces show.
+                description: Summary fields for kubectl and user interfaces.
                 properties:
                   error:
                     description: The message is an error.
                     type: boolean
                   message:
-                    description: What is wrong.
+                    description: A description of the problem.
                     type: string
                   readyBundleDeployments:
-                    description: Ready deployments of all deployments, as "x/y".
+                    description: Ready and total BundleDeployments, as "x/y".
                     type: string
                   state:
-                    description: The worst state of a deployment.
+                    description: The worst state of a BundleDeployment.
                     type: string
                 type: object
               gitJobStatus:
-                description: The state of the job that makes the bundles.
+                description: The state of the sync that creates the bundles.
                 type: string
               lastPollingTriggered:
-                description: When the repository was asked for changes last.
+                description: When the repository was last polled.
                 format: date-time
                 maxItems: 0
                 minItems: 1
@@ -399,7 +397,7 @@ spec:
                 pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?Z$
                 type: string
               observedGeneration:
-                description: The generation of the spec that this status is about.
+                description: The most recently reconciled generation of the spec.
                 format: int64
                 type: integer
               perClusterResourceCounts:
@@ -408,19 +406,19 @@ spec:
                     state.
                   properties:
                     desiredReady:
-                      description: All that should be there.
+                      description: The total number that should be ready.
                       type: integer
                     missing:
-                      description: Not there.
+                      description: Missing from the cluster.
                       type: integer
                     modified:
-                      description: Changed by others.
+                      description: Modified outside Fleet.
                       type: integer
                     notReady:
-                      description: There, but not ready.
+                      description: Present, but not ready.
                       type: integer
                     orphaned:
-                      description: There, but no longer wanted.
+                      description: Present, but no longer desired.
                       type: integer
                     ready:
                       description: Ready and unchanged.
@@ -432,31 +430,31 @@ spec:
                       description: Not applied yet.
                       type: integer
                   type: object
-                description: The same for each cluster, by "namespace/name".
+                description: Resource counts for each cluster, keyed by "namespace/name".
                 type: object
               pollingCommit:
-                description: The commit that was found last by asking the repository.
+                description: The latest commit found by polling.
                 type: string
               readyClusters:
                 description: How many clusters are ready.
                 type: integer
               resourceCounts:
-                description: How many resources are in which state.
+                description: The number of resources in each state.
                 properties:
                   desiredReady:
-                    description: All that should be there.
+                    description: The total number that should be ready.
                     type: integer
                   missing:
-                    description: Not there.
+                    description: Missing from the cluster.
                     type: integer
                   modified:
-                    description: Changed by others.
+                    description: Modified outside Fleet.
                     type: integer
                   notReady:
-                    description: There, but not ready.
+                    description: Present, but not ready.
                     type: integer
                   orphaned:
-                    description: There, but no longer wanted.
+                    description: Present, but no longer desired.
                     type: integer
                   ready:
                     description: Ready and unchanged.
@@ -471,7 +469,8 @@ spec:
               resources:
                 description: The resources on all clusters.
                 items:
-                  description: Resource is a resource as it is on all clusters.
+                  description: Resource is the aggregated state of a resource across
+                    clusters.
                   properties:
                     apiVersion:
                       description: The group and version of the resource.
@@ -485,14 +484,14 @@ spec:
                       nullable: true
                       type: string
                     incompleteState:
-                      description: Not everything is known about the resource.
+                      description: The resource's state is incomplete.
                       type: boolean
                     kind:
                       description: The kind of the resource.
                       nullable: true
                       type: string
                     message:
-                      description: What is wrong.
+                      description: A description of the problem.
                       nullable: true
                       type: string
                     name:
@@ -508,22 +507,22 @@ spec:
                       nullable: true
                       properties:
                         missing:
-                          description: Not there.
+                          description: Missing from the cluster.
                           items:
                             type: string
                           type: array
                         modified:
-                          description: Changed by others.
+                          description: Modified outside Fleet.
                           items:
                             type: string
                           type: array
                         notReady:
-                          description: There, but not ready.
+                          description: Present, but not ready.
                           items:
                             type: string
                           type: array
                         orphaned:
-                          description: There, but no longer wanted.
+                          description: Present, but no longer desired.
                           items:
                             type: string
                           type: array
@@ -563,28 +562,28 @@ spec:
                   type: object
                 type: array
               summary:
-                description: How many deployments are in which state.
+                description: The number of BundleDeployments in each state.
                 properties:
                   desiredReady:
-                    description: All of them.
+                    description: The total number that should be ready.
                     type: integer
                   errApplied:
                     description: Failed to apply.
                     type: integer
                   modified:
-                    description: Applied and ready, but changed by others.
+                    description: Applied and ready, but modified outside Fleet.
                     type: integer
                   nonReadyResources:
                     description: Those that are not ready, at most ten.
                     items:
                       description: 'NonReadyResource is something that is not ready:
-                        a deployment, or a bundle.'
+                        a BundleDeployment, or a bundle.'
                       properties:
                         bundleState:
-                          description: Its state.
+                          description: The state of the BundleDeployment.
                           type: string
                         message:
-                          description: What is wrong, as far as it is known.
+                          description: A description of the problem, if known.
                           type: string
                         modifiedStatus:
                           description: Its resources that differ from what was applied.
@@ -598,11 +597,12 @@ spec:
                                 nullable: true
                                 type: string
                               delete:
-                                description: The resource should not be there.
+                                description: 'The resource is orphaned: it exists
+                                  but is no longer desired.'
                                 type: boolean
                               exist:
-                                description: A resource of that name is there, and
-                                  belongs to somebody else.
+                                description: A resource with this name exists but
+                                  has another owner.
                                 type: boolean
                               kind:
                                 description: The kind of the resource.
@@ -623,8 +623,8 @@ spec:
                                 nullable: true
                                 type: string
                               patch:
-                                description: The change that would make the resource
-                                  what it should be, as a JSON patch.
+                                description: The JSON patch that would restore the
+                                  desired state.
                                 nullable: true
                                 type: string
                             type: object
@@ -659,7 +659,8 @@ spec:
                                 nullable: true
                                 type: string
                               summary:
-                                description: Its state and why.
+                                description: The resource's state and the reason for
+                                  it.
                                 properties:
                                   error:
                                     type: boolean
@@ -693,14 +694,14 @@ spec:
                     description: Applied, ready and unchanged.
                     type: integer
                   waitApplied:
-                    description: Told to the agent, but not applied yet.
+                    description: Rolled out to the agent, but not applied yet.
                     type: integer
                 type: object
               syncedInputs:
                 description: A digest of the inputs of the last successful sync.
                 type: string
               updateGeneration:
-                description: The forceSyncGeneration that was read last.
+                description: The forceSyncGeneration that was last read.
                 format: int64
                 type: integer
               webhookCommit:

@@ -33,7 +33,7 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: HelmOp is a Helm chart in a repository that a bundle is made
+        description: HelmOp is a Helm chart in a repository that a bundle is built
           from.
         properties:
           apiVersion:
@@ -110,26 +110,27 @@ spec:
                 nullable: true
                 type: string
               correctDrift:
-                description: What is done about changes that others make to the resources.
+                description: 'Drift correction: how changes made outside Fleet are
+                  handled.'
                 properties:
                   enabled:
-                    description: Reverts such changes.
+                    description: Reverts drift.
                     type: boolean
                   force:
-                    description: Replaces resources that cannot be changed in place.
-                      This may delete and make them again.
+                    description: Replaces resources that cannot be updated in place.
+                      This may delete and recreate them.
                     type: boolean
                   keepFailHistory:
                     description: Keeps the Helm history of attempts that failed.
                     type: boolean
                 type: object
               createNamespace:
-                description: Whether the namespace of the release is created. It is
-                  unless this is false.
+                description: Whether to create the release namespace. Defaults to
+                  true.
                 nullable: true
                 type: boolean
               defaultNamespace:
-                description: The namespace of resources that name none.
+                description: The default namespace for resources.
                 nullable: true
                 type: string
               deleteCRDResources:
@@ -145,12 +146,12 @@ spec:
                 description: Bundles that must be in an accepted state on a cluster
                   before this one is deployed there.
                 items:
-                  description: BundleRef chooses bundles of the same namespace, by
+                  description: BundleRef selects bundles of the same namespace, by
                     name or by labels.
                   properties:
                     acceptedStates:
-                      description: The states in which the bundle counts as done.
-                        Without any, only Ready does.
+                      description: The states that satisfy the dependency. Defaults
+                        to Ready.
                       items:
                         description: BundleState is the state of a bundle on one cluster,
                           or the worst of several such states.
@@ -213,8 +214,7 @@ spec:
                 nullable: true
                 type: array
               diff:
-                description: What is left out when the cluster is compared with what
-                  was applied.
+                description: Differences that drift detection ignores.
                 nullable: true
                 properties:
                   comparePatches:
@@ -290,7 +290,7 @@ spec:
                   type: object
                 type: array
               forceSyncGeneration:
-                description: Deploys the bundle again whenever it changes.
+                description: Change this value to force a redeployment.
                 format: int64
                 type: integer
               helm:
@@ -305,13 +305,13 @@ spec:
                     nullable: true
                     type: string
                   disableDNS:
-                    description: Does not let charts look up names in DNS.
+                    description: Disables DNS lookups in chart templates.
                     type: boolean
                   disableDependencyUpdate:
                     description: Does not fetch the chart's dependencies.
                     type: boolean
                   disablePreProcess:
-                    description: Does not fill in templates in the values.
+                    description: Disables templating of values.
                     type: boolean
                   force:
                     description: Lets Helm replace resources that cannot be changed
@@ -341,14 +341,14 @@ spec:
                   templateValues:
                     additionalProperties:
                       type: string
-                    description: Values for the chart, as templates that are filled
-                      in per cluster.
+                    description: Values for the chart, as templates that are rendered
+                      for each cluster.
                     nullable: true
                     type: object
                   timeoutSeconds:
                     description: |-
-                      How long Helm waits until the resources are ready, in seconds. At 0 it waits for hooks only. A target with
-                      a number below 0 sets the bundle's number back to 0.
+                      How long Helm waits for resources to become ready, in seconds. At 0 it waits only for hooks. A negative value in a
+                      target resets the bundle's value to 0.
                     type: integer
                   values:
                     description: Values for the chart.
@@ -372,7 +372,7 @@ spec:
                           nullable: true
                           properties:
                             key:
-                              description: The key. It is values.yaml if it is empty.
+                              description: The key. Defaults to values.yaml.
                               nullable: true
                               type: string
                             name:
@@ -380,8 +380,8 @@ spec:
                               nullable: true
                               type: string
                             namespace:
-                              description: The namespace of the ConfigMap. That of
-                                the release if it is empty.
+                              description: The namespace of the ConfigMap. Defaults
+                                to the release namespace.
                               nullable: true
                               type: string
                           type: object
@@ -390,7 +390,7 @@ spec:
                           nullable: true
                           properties:
                             key:
-                              description: The key. It is values.yaml if it is empty.
+                              description: The key. Defaults to values.yaml.
                               nullable: true
                               type: string
                             name:
@@ -398,8 +398,8 @@ spec:
                               nullable: true
                               type: string
                             namespace:
-                              description: The namespace of the Secret. That of the
-                                release if it is empty.
+                              description: The namespace of the Secret. Defaults to
+                                the release namespace.
                               nullable: true
                               type: string
                           type: object
@@ -415,37 +415,36 @@ spec:
                     type: boolean
                 type: object
               helmOpOptions:
-                description: |-
-                  Access to the Helm repository. Its presence means that the agent fetches the chart itself, and resources
-                  are not used.
+                description: Access to the Helm repository. If set, the agent fetches
+                  the chart itself, and resources are not used.
                 nullable: true
                 properties:
                   helmOpCABundle:
-                    description: Certificates, in PEM, that the Helm repository is
-                      trusted by.
+                    description: PEM-encoded CA certificates for verifying the Helm
+                      repository.
                     format: byte
                     maxItems: 0
                     minItems: 1
                     nullable: true
                     type: string
                   helmOpInsecureSkipTLSVerify:
-                    description: Accepts any certificate of the Helm repository.
+                    description: Skips TLS certificate verification for the Helm repository.
                     type: boolean
                   helmOpSecretName:
-                    description: The secret with the credentials of the Helm repository.
+                    description: The Secret with the credentials of the Helm repository.
                     type: string
                 type: object
               helmSecretName:
-                description: The secret with the credentials of the repository.
+                description: The Secret with the credentials of the repository.
                 nullable: true
                 type: string
               ignore:
-                description: What is left out when the readiness of resources is judged.
+                description: Conditions that readiness checks ignore.
                 nullable: true
                 properties:
                   conditions:
-                    description: Conditions that are left out when all of the given
-                      fields are equal.
+                    description: Conditions to ignore. An entry matches if all of
+                      its fields are equal.
                     items:
                       additionalProperties:
                         type: string
@@ -454,7 +453,7 @@ spec:
                     type: array
                 type: object
               insecureSkipTLSVerify:
-                description: Accepts any certificate of the repository.
+                description: Skips TLS certificate verification for the repository.
                 type: boolean
               keepResources:
                 description: Leaves the resources on the cluster when the bundle is
@@ -482,15 +481,15 @@ spec:
               namespaceAnnotations:
                 additionalProperties:
                   type: string
-                description: 'The annotations of the release''s namespace. The whole
-                  set: others are removed.'
+                description: The annotations of the release's namespace. Any others
+                  are removed.
                 nullable: true
                 type: object
               namespaceLabels:
                 additionalProperties:
                   type: string
-                description: 'The labels of the release''s namespace. The whole set:
-                  others are removed.'
+                description: The labels of the release's namespace. Any others are
+                  removed.
                 nullable: true
                 type: object
               overwrites:
@@ -517,7 +516,7 @@ spec:
                   become OutOfSync instead.
                 type: boolean
               pollingInterval:
-                description: How often the repository is asked for a new version,
+                description: How often the repository is polled for a new version,
                   if the version is a range.
                 maxLength: 32
                 minLength: 1
@@ -529,13 +528,12 @@ spec:
                   rule: self == '0' || (self.matches('^(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µs|ms|s|m|h))+$')
                     && duration(self) <= duration('2562047h'))
               resources:
-                description: 'The files that are deployed: manifests, a chart, or
-                  what a chart is made with.'
+                description: 'The files to deploy: manifests, a Helm chart or a kustomization.'
                 items:
                   description: BundleResource is one file of a bundle.
                   properties:
                     content:
-                      description: The content, encoded as encoding says.
+                      description: The file content, in the specified encoding.
                       nullable: true
                       type: string
                     encoding:
@@ -550,8 +548,8 @@ spec:
                 nullable: true
                 type: array
               rolloutStrategy:
-                description: How many clusters are changed at a time, and in which
-                  groups.
+                description: How many clusters are updated at a time, and in which
+                  partitions.
                 nullable: true
                 properties:
                   autoPartitionSize:
@@ -565,13 +563,13 @@ spec:
                     nullable: true
                     x-kubernetes-int-or-string: true
                   autoPartitionThreshold:
-                    description: The number of clusters from which on partitions are
-                      made when none are given. It is 200 by default.
+                    description: The minimum number of clusters for automatic partitioning.
+                      Defaults to 200.
                     nullable: true
                     type: integer
                   maxNew:
-                    description: How many deployments are made in one pass. 50 by
-                      default.
+                    description: The maximum number of BundleDeployments created in
+                      one pass. Defaults to 50.
                     nullable: true
                     type: integer
                   maxRemoved:
@@ -730,8 +728,8 @@ spec:
                     type: array
                 type: object
               serviceAccount:
-                description: The service account in the agent's namespace on whose
-                  behalf the bundle is deployed.
+                description: The ServiceAccount in the agent's namespace that is used
+                  to deploy the bundle.
                 nullable: true
                 type: string
               targetCustomizationMode:
@@ -743,9 +741,8 @@ spec:
                 type: string
               targetRestrictions:
                 description: |-
-                  Limits the targets: a cluster that none of these matches never gets the bundle. Without any, there is no
-                  limit. If there are some, as many targets at the end of the list choose clusters, and those before them
-                  only customize.
+                  Restricts the bundle to clusters that match one of these entries. Empty means no restriction. With N restrictions,
+                  the last N targets select clusters, and earlier targets only customize options.
                 items:
                   description: BundleTargetRestriction allows clusters as targets,
                     by the same criteria as BundleTarget.
@@ -853,18 +850,17 @@ spec:
                       type: object
                       x-kubernetes-map-type: atomic
                     name:
-                      description: A name for people. It has no effect.
+                      description: A display name. It does not affect targeting.
                       nullable: true
                       type: string
                   type: object
                 type: array
               targets:
-                description: 'The clusters that get the bundle. The order matters:
-                  see targetCustomizationMode.'
+                description: 'The clusters to deploy to. The order matters: see targetCustomizationMode.'
                 items:
                   description: |-
-                    BundleTarget chooses clusters and changes the bundle's options for them. If several criteria are given, a
-                    cluster must match all of them; without any, none matches.
+                    BundleTarget selects clusters and changes the bundle's options for them. If several criteria are given, a cluster
+                    must match all of them; without any, none matches.
                   properties:
                     allowedTargetNamespaceSelector:
                       description: Restricts the namespaces that may be deployed to
@@ -1017,27 +1013,27 @@ spec:
                       type: object
                       x-kubernetes-map-type: atomic
                     correctDrift:
-                      description: What is done about changes that others make to
-                        the resources.
+                      description: 'Drift correction: how changes made outside Fleet
+                        are handled.'
                       properties:
                         enabled:
-                          description: Reverts such changes.
+                          description: Reverts drift.
                           type: boolean
                         force:
-                          description: Replaces resources that cannot be changed in
-                            place. This may delete and make them again.
+                          description: Replaces resources that cannot be updated in
+                            place. This may delete and recreate them.
                           type: boolean
                         keepFailHistory:
                           description: Keeps the Helm history of attempts that failed.
                           type: boolean
                       type: object
                     createNamespace:
-                      description: Whether the namespace of the release is created.
-                        It is unless this is false.
+                      description: Whether to create the release namespace. Defaults
+                        to true.
                       nullable: true
                       type: boolean
                     defaultNamespace:
-                      description: The namespace of resources that name none.
+                      description: The default namespace for resources.
                       nullable: true
                       type: string
                     deleteCRDResources:
@@ -1050,8 +1046,7 @@ spec:
                         is removed.
                       type: boolean
                     diff:
-                      description: What is left out when the cluster is compared with
-                        what was applied.
+                      description: Differences that drift detection ignores.
                       nullable: true
                       properties:
                         comparePatches:
@@ -1113,7 +1108,7 @@ spec:
                           type: array
                       type: object
                     doNotDeploy:
-                      description: Keeps the bundle from the clusters that match.
+                      description: Excludes the matching clusters from deployment.
                       type: boolean
                     downstreamResources:
                       description: Secrets and ConfigMaps of the bundle's namespace
@@ -1131,7 +1126,7 @@ spec:
                         type: object
                       type: array
                     forceSyncGeneration:
-                      description: Deploys the bundle again whenever it changes.
+                      description: Change this value to force a redeployment.
                       format: int64
                       type: integer
                     helm:
@@ -1146,13 +1141,13 @@ spec:
                           nullable: true
                           type: string
                         disableDNS:
-                          description: Does not let charts look up names in DNS.
+                          description: Disables DNS lookups in chart templates.
                           type: boolean
                         disableDependencyUpdate:
                           description: Does not fetch the chart's dependencies.
                           type: boolean
                         disablePreProcess:
-                          description: Does not fill in templates in the values.
+                          description: Disables templating of values.
                           type: boolean
                         force:
                           description: Lets Helm replace resources that cannot be
@@ -1184,13 +1179,13 @@ spec:
                           additionalProperties:
                             type: string
                           description: Values for the chart, as templates that are
-                            filled in per cluster.
+                            rendered for each cluster.
                           nullable: true
                           type: object
                         timeoutSeconds:
                           description: |-
-                            How long Helm waits until the resources are ready, in seconds. At 0 it waits for hooks only. A target with
-                            a number below 0 sets the bundle's number back to 0.
+                            How long Helm waits for resources to become ready, in seconds. At 0 it waits only for hooks. A negative value in a
+                            target resets the bundle's value to 0.
                           type: integer
                         values:
                           description: Values for the chart.
@@ -1215,8 +1210,7 @@ spec:
                                 nullable: true
                                 properties:
                                   key:
-                                    description: The key. It is values.yaml if it
-                                      is empty.
+                                    description: The key. Defaults to values.yaml.
                                     nullable: true
                                     type: string
                                   name:
@@ -1224,8 +1218,8 @@ spec:
                                     nullable: true
                                     type: string
                                   namespace:
-                                    description: The namespace of the ConfigMap. That
-                                      of the release if it is empty.
+                                    description: The namespace of the ConfigMap. Defaults
+                                      to the release namespace.
                                     nullable: true
                                     type: string
                                 type: object
@@ -1234,8 +1228,7 @@ spec:
                                 nullable: true
                                 properties:
                                   key:
-                                    description: The key. It is values.yaml if it
-                                      is empty.
+                                    description: The key. Defaults to values.yaml.
                                     nullable: true
                                     type: string
                                   name:
@@ -1243,8 +1236,8 @@ spec:
                                     nullable: true
                                     type: string
                                   namespace:
-                                    description: The namespace of the Secret. That
-                                      of the release if it is empty.
+                                    description: The namespace of the Secret. Defaults
+                                      to the release namespace.
                                     nullable: true
                                     type: string
                                 type: object
@@ -1260,13 +1253,12 @@ spec:
                           type: boolean
                       type: object
                     ignore:
-                      description: What is left out when the readiness of resources
-                        is judged.
+                      description: Conditions that readiness checks ignore.
                       nullable: true
                       properties:
                         conditions:
-                          description: Conditions that are left out when all of the
-                            given fields are equal.
+                          description: Conditions to ignore. An entry matches if all
+                            of its fields are equal.
                           items:
                             additionalProperties:
                               type: string
@@ -1288,7 +1280,7 @@ spec:
                           type: string
                       type: object
                     name:
-                      description: A name for people. One is made if none is given.
+                      description: A display name. Generated if empty.
                       type: string
                     namespace:
                       description: The namespace of all resources. Cluster-scoped
@@ -1298,15 +1290,15 @@ spec:
                     namespaceAnnotations:
                       additionalProperties:
                         type: string
-                      description: 'The annotations of the release''s namespace. The
-                        whole set: others are removed.'
+                      description: The annotations of the release's namespace. Any
+                        others are removed.
                       nullable: true
                       type: object
                     namespaceLabels:
                       additionalProperties:
                         type: string
-                      description: 'The labels of the release''s namespace. The whole
-                        set: others are removed.'
+                      description: The labels of the release's namespace. Any others
+                        are removed.
                       nullable: true
                       type: object
                     overwrites:
@@ -1329,8 +1321,8 @@ spec:
                         type: object
                       type: array
                     serviceAccount:
-                      description: The service account in the agent's namespace on
-                        whose behalf the bundle is deployed.
+                      description: The ServiceAccount in the agent's namespace that
+                        is used to deploy the bundle.
                       nullable: true
                       type: string
                     yaml:
@@ -1364,10 +1356,10 @@ spec:
                 type: object
             type: object
           status:
-            description: What has come of it.
+            description: The sync and deployment status.
             properties:
               conditions:
-                description: Ready, and what the kind adds.
+                description: Ready, and conditions specific to the kind.
                 items:
                   properties:
                     lastTransitionTime:
@@ -1396,26 +1388,26 @@ spec:
                   type: object
                 type: array
               desiredReadyClusters:
-                description: How many clusters there are.
+                description: The number of clusters.
                 type: integer
               display:
-                description: What lists and user interfaces show.
+                description: Summary fields for kubectl and user interfaces.
                 properties:
                   error:
                     description: The message is an error.
                     type: boolean
                   message:
-                    description: What is wrong.
+                    description: A description of the problem.
                     type: string
                   readyBundleDeployments:
-                    description: Ready deployments of all deployments, as "x/y".
+                    description: Ready and total BundleDeployments, as "x/y".
                     type: string
                   state:
-                    description: The worst state of a deployment.
+                    description: The worst state of a BundleDeployment.
                     type: string
                 type: object
               lastPollingTriggered:
-                description: When the repository was asked for a new version last.
+                description: When the repository was last polled for a new version.
                 format: date-time
                 maxItems: 0
                 minItems: 1
@@ -1427,19 +1419,19 @@ spec:
                     state.
                   properties:
                     desiredReady:
-                      description: All that should be there.
+                      description: The total number that should be ready.
                       type: integer
                     missing:
-                      description: Not there.
+                      description: Missing from the cluster.
                       type: integer
                     modified:
-                      description: Changed by others.
+                      description: Modified outside Fleet.
                       type: integer
                     notReady:
-                      description: There, but not ready.
+                      description: Present, but not ready.
                       type: integer
                     orphaned:
-                      description: There, but no longer wanted.
+                      description: Present, but no longer desired.
                       type: integer
                     ready:
                       description: Ready and unchanged.
@@ -1451,28 +1443,28 @@ spec:
                       description: Not applied yet.
                       type: integer
                   type: object
-                description: The same for each cluster, by "namespace/name".
+                description: Resource counts for each cluster, keyed by "namespace/name".
                 type: object
               readyClusters:
                 description: How many clusters are ready.
                 type: integer
               resourceCounts:
-                description: How many resources are in which state.
+                description: The number of resources in each state.
                 properties:
                   desiredReady:
-                    description: All that should be there.
+                    description: The total number that should be ready.
                     type: integer
                   missing:
-                    description: Not there.
+                    description: Missing from the cluster.
                     type: integer
                   modified:
-                    description: Changed by others.
+                    description: Modified outside Fleet.
                     type: integer
                   notReady:
-                    description: There, but not ready.
+                    description: Present, but not ready.
                     type: integer
                   orphaned:
-                    description: There, but no longer wanted.
+                    description: Present, but no longer desired.
                     type: integer
                   ready:
                     description: Ready and unchanged.
@@ -1487,7 +1479,8 @@ spec:
               resources:
                 description: The resources on all clusters.
                 items:
-                  description: Resource is a resource as it is on all clusters.
+                  description: Resource is the aggregated state of a resource across
+                    clusters.
                   properties:
                     apiVersion:
                       description: The group and version of the resource.
@@ -1501,14 +1494,14 @@ spec:
                       nullable: true
                       type: string
                     incompleteState:
-                      description: Not everything is known about the resource.
+                      description: The resource's state is incomplete.
                       type: boolean
                     kind:
                       description: The kind of the resource.
                       nullable: true
                       type: string
                     message:
-                      description: What is wrong.
+                      description: A description of the problem.
                       nullable: true
                       type: string
                     name:
@@ -1524,22 +1517,22 @@ spec:
                       nullable: true
                       properties:
                         missing:
-                          description: Not there.
+                          description: Missing from the cluster.
                           items:
                             type: string
                           type: array
                         modified:
-                          description: Changed by others.
+                          description: Modified outside Fleet.
                           items:
                             type: string
                           type: array
                         notReady:
-                          description: There, but not ready.
+                          description: Present, but not ready.
                           items:
                             type: string
                           type: array
                         orphaned:
-                          description: There, but no longer wanted.
+                          description: Present, but no longer desired.
                           items:
                             type: string
                           type: array
@@ -1579,28 +1572,28 @@ spec:
                   type: object
                 type: array
               summary:
-                description: How many deployments are in which state.
+                description: The number of BundleDeployments in each state.
                 properties:
                   desiredReady:
-                    description: All of them.
+                    description: The total number that should be ready.
                     type: integer
                   errApplied:
                     description: Failed to apply.
                     type: integer
                   modified:
-                    description: Applied and ready, but changed by others.
+                    description: Applied and ready, but modified outside Fleet.
                     type: integer
                   nonReadyResources:
                     description: Those that are not ready, at most ten.
                     items:
                       description: 'NonReadyResource is something that is not ready:
-                        a deployment, or a bundle.'
+                        a BundleDeployment, or a bundle.'
                       properties:
                         bundleState:
-                          description: Its state.
+                          description: The state of the BundleDeployment.
                           type: string
                         message:
-                          description: What is wrong, as far as it is known.
+                          description: A description of the problem, if known.
                           type: string
                         modifiedStatus:
                           description: Its resources that differ from what was applied.
@@ -1614,11 +1607,12 @@ spec:
                                 nullable: true
                                 type: string
                               delete:
-                                description: The resource should not be there.
+                                description: 'The resource is orphaned: it exists
+                                  but is no longer desired.'
                                 type: boolean
                               exist:
-                                description: A resource of that name is there, and
-                                  belongs to somebody else.
+                                description: A resource with this name exists but
+                                  has another owner.
                                 type: boolean
                               kind:
                                 description: The kind of the resource.
@@ -1639,8 +1633,8 @@ spec:
                                 nullable: true
                                 type: string
                               patch:
-                                description: The change that would make the resource
-                                  what it should be, as a JSON patch.
+                                description: The JSON patch that would restore the
+                                  desired state.
                                 nullable: true
                                 type: string
                             type: object
@@ -1675,7 +1669,8 @@ spec:
                                 nullable: true
                                 type: string
                               summary:
-                                description: Its state and why.
+                                description: The resource's state and the reason for
+                                  it.
                                 properties:
                                   error:
                                     type: boolean
@@ -1709,7 +1704,7 @@ spec:
                     description: Applied, ready and unchanged.
                     type: integer
                   waitApplied:
-                    description: Told to the agent, but not applied yet.
+                    description: Rolled out to the agent, but not applied yet.
                     type: integer
                 type: object
               version:

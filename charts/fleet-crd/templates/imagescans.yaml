@@ -54,7 +54,7 @@ spec:
                 nullable: true
                 type: string
               interval:
-                description: How often its registry is asked.
+                description: How often the registry is polled.
                 maxLength: 32
                 minLength: 1
                 nullable: true
@@ -68,7 +68,7 @@ spec:
                 description: Which of the tags is chosen.
                 properties:
                   alphabetical:
-                    description: Tags are words, and the last in their order is chosen.
+                    description: Selects the last tag in alphabetical order.
                     nullable: true
                     properties:
                       order:
@@ -77,8 +77,7 @@ spec:
                         type: string
                     type: object
                   semver:
-                    description: Tags are versions, and the highest in a range is
-                      chosen.
+                    description: Selects the highest semantic version in a range.
                     nullable: true
                     properties:
                       range:
@@ -88,7 +87,7 @@ spec:
                     type: object
                 type: object
               secretRef:
-                description: The secret with the credentials of the registry.
+                description: The Secret with the credentials of the registry.
                 nullable: true
                 properties:
                   name:
@@ -115,13 +114,13 @@ spec:
             - interval
             type: object
           status:
-            description: What was found.
+            description: The scan results.
             properties:
               canonicalImageName:
                 description: The image with its registry, as the scan resolved it.
                 type: string
               conditions:
-                description: ImageScanned and ImageSynced.
+                description: The conditions ImageScanned and ImageSynced.
                 items:
                   properties:
                     lastTransitionTime:
@@ -150,7 +149,7 @@ spec:
                   type: object
                 type: array
               lastScanTime:
-                description: When the registry was asked last.
+                description: When the registry was last polled.
                 format: date-time
                 maxItems: 0
                 minItems: 1
@@ -166,7 +165,7 @@ spec:
                 description: The tag that was chosen.
                 type: string
               observedGeneration:
-                description: The generation of the spec that this status is about.
+                description: The most recently reconciled generation of the spec.
                 format: int64
                 type: integer
             type: object

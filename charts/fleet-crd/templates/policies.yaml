@@ -16,16 +16,15 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          Policy limits what bundles, GitRepos and HelmOps of its namespace may ask for, and says what they get if
-          they ask for nothing. If there are several, what any of them allows is allowed.
+          Policy sets restrictions and defaults for the Bundles, GitRepos and HelmOps in its namespace. With several Policies,
+          anything that one of them allows is allowed.
         properties:
           allowNamespaceCreation:
             description: Bundles may create the namespace of their release although
-              they must name a service account.
+              they must name a ServiceAccount.
             type: boolean
           allowedServiceAccounts:
-            description: The service accounts that may be named. There is no limit
-              without any.
+            description: The ServiceAccounts that are allowed. Empty means no restriction.
             items:
               type: string
             nullable: true
@@ -41,7 +40,7 @@ spec:
             description: Limits and defaults for GitRepos.
             properties:
               allowedClientSecretNames:
-                description: The secrets with credentials that may be named.
+                description: The Secrets with credentials that are allowed.
                 items:
                   type: string
                 nullable: true
@@ -53,10 +52,10 @@ spec:
                 nullable: true
                 type: array
               defaultClientSecretName:
-                description: The secret with credentials of GitRepos that name none.
+                description: The default Secret with credentials for GitRepos.
                 type: string
               defaultServiceAccount:
-                description: The service account of GitRepos that name none.
+                description: The default ServiceAccount for GitRepos.
                 type: string
             type: object
           helmOp:
@@ -76,16 +75,16 @@ spec:
                 nullable: true
                 type: array
               allowedHelmSecretNames:
-                description: The secrets with credentials that may be named.
+                description: The Secrets with credentials that are allowed.
                 items:
                   type: string
                 nullable: true
                 type: array
               defaultHelmSecretName:
-                description: The secret with credentials of HelmOps that name none.
+                description: The default Secret with credentials for HelmOps.
                 type: string
               defaultServiceAccount:
-                description: The service account of HelmOps that name none.
+                description: The default ServiceAccount for HelmOps.
                 type: string
             type: object
           kind:
@@ -99,7 +98,7 @@ spec:
           metadata:
             type: object
           requireServiceAccount:
-            description: Bundles must name a service account.
+            description: Bundles must name a ServiceAccount.
             type: boolean
         type: object
     served: true

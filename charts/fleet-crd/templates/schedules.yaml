@@ -28,7 +28,8 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: Schedule limits when clusters of its namespace are changed.
+        description: Schedule restricts deployments to clusters in its namespace to
+          a recurring time window.
         properties:
           apiVersion:
             description: |-
@@ -48,11 +49,11 @@ spec:
           metadata:
             type: object
           spec:
-            description: When, and which clusters.
+            description: The deployment window and the clusters it applies to.
             properties:
               duration:
-                description: How long it lasts. It must be shorter than the time between
-                  two beginnings.
+                description: How long the window stays open. It must be shorter than
+                  the interval between two starts.
                 maxLength: 32
                 minLength: 1
                 type: string
@@ -65,18 +66,18 @@ spec:
                 description: The time zone, by its IANA name.
                 type: string
               schedule:
-                description: When the time begins, as a cron expression whose first
-                  field is the second.
+                description: When the window opens, as a cron expression whose first
+                  field is seconds.
                 type: string
               targets:
-                description: Which clusters.
+                description: The clusters that the schedule applies to.
                 properties:
                   clusters:
                     description: The clusters. One of these must match.
                     items:
                       description: |-
-                        ScheduleTarget chooses clusters. If several criteria are given, a cluster must match all of them; without
-                        any, none matches.
+                        ScheduleTarget selects clusters. If several criteria are given, a cluster must match all of them; without any, none
+                        matches.
                       properties:
                         clusterGroup:
                           description: The name of a ClusterGroup.
@@ -181,7 +182,7 @@ spec:
                           type: object
                           x-kubernetes-map-type: atomic
                         name:
-                          description: A name for people. It has no effect.
+                          description: A display name. It does not affect targeting.
                           nullable: true
                           type: string
                       type: object
@@ -189,13 +190,13 @@ spec:
                 type: object
             type: object
           status:
-            description: Whether it is now.
+            description: The current state of the deployment window.
             properties:
               active:
-                description: They may be changed now.
+                description: Whether the window is open.
                 type: boolean
               conditions:
-                description: Ready is False if the schedule cannot be understood.
+                description: Ready is False if the schedule is invalid.
                 items:
                   properties:
                     lastTransitionTime:
@@ -229,7 +230,7 @@ spec:
                   type: string
                 type: array
               nextStartTime:
-                description: When the time begins next.
+                description: When the window next opens.
                 format: date-time
                 maxItems: 0
                 minItems: 1

@@ -18,9 +18,9 @@ identity:
   tokenDigest: 0123456789abcdef
 joinedBy: agent
 name: edge-1
-next: 'The agent that is connected goes on. Request request-new: a person decides
-  whether it is the same cluster with a new agent: `fleet registration approve --replace
-  request-new -n fleet-default`, or `fleet registration deny request-new -n fleet-default`.'
+next: 'The connected agent keeps running. Request request-new: decide whether this
+  is the same cluster with a new agent: `fleet registration approve --replace request-new
+  -n fleet-default`, or `fleet registration deny request-new -n fleet-default`.'
 requests:
 - clientID: client-1
   clusterUID: 99999999-2222-3333-4444-555555555555
@@ -28,7 +28,7 @@ requests:
   - fleet registration approve --replace request-new -n fleet-default
   - fleet registration deny request-new -n fleet-default
   created: "2026-03-01T14:00:00Z"
-  endedBy: a person decides whether it is the same cluster with a new agent
+  endedBy: decide whether this is the same cluster with a new agent
   granted: false
   keyFingerprint: 9267d3dbed802941483f1afa2a6bc68d
   message: because of IdentityConflict
@@ -45,7 +45,7 @@ steps:
   since: "2026-03-01T12:00:01Z"
   state: done
   step: place on the hub
-- detail: edge has ended; nobody needs it any more
+- detail: edge has expired and is no longer needed
   state: done
   step: registration token
 - detail: installed by its chart, version v1.2.3
@@ -60,7 +60,7 @@ steps:
   since: "2026-03-01T12:00:06Z"
   state: done
   step: grant
-- detail: the agent has it and uses it
+- detail: in use by the agent
   since: "2026-03-01T12:00:07Z"
   state: done
   step: credential

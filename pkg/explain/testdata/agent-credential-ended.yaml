@@ -2,7 +2,7 @@ exists: true
 expiries:
 - expires: "2026-05-30T12:00:00Z"
   fingerprint: digest 0123456789abcdef
-  note: TokenRequest, was in use, good no longer
+  note: TokenRequest, was in use, no longer valid
   what: agent's credential
 hubError:
   from: Cluster edge-1, condition CredentialValid
@@ -17,9 +17,9 @@ identity:
   tokenDigest: 0123456789abcdef
 joinedBy: agent
 name: edge-1
-next: 'Nothing by itself: the hub cannot reach this cluster. Upgrade the agent''s
-  chart with the values of a new token: `fleet token create NAME -n fleet-default
-  --cluster-name edge-1 --wait`, then `fleet token values`.'
+next: 'Action required: the hub cannot reach this cluster. Upgrade the agent''s chart
+  with the values of a new token: `fleet token create NAME -n fleet-default --cluster-name
+  edge-1 --wait`, then `fleet token values`.'
 requests: []
 state: CredentialInvalid
 steps:
@@ -27,7 +27,7 @@ steps:
   since: "2026-03-01T12:00:01Z"
   state: done
   step: place on the hub
-- detail: edge has ended; nobody needs it any more
+- detail: edge has expired and is no longer needed
   state: done
   step: registration token
 - detail: installed by its chart, version v1.2.3
@@ -42,7 +42,7 @@ steps:
   since: "2026-03-01T12:00:06Z"
   state: done
   step: grant
-- detail: the agent had it and used it; it is good no longer
+- detail: used by the agent, but no longer valid
   since: "2026-03-01T12:00:07Z"
   state: done
   step: credential

@@ -11,9 +11,9 @@ hubError:
   time: "2026-03-01T13:00:00Z"
 joinedBy: agent
 name: edge-1
-next: 'Nothing by itself: the hub cannot reach this cluster. Upgrade the agent''s
-  chart with the values of a new token: `fleet token create NAME -n fleet-default
-  --cluster-name edge-1 --wait`, then `fleet token values`.'
+next: 'Action required: the hub cannot reach this cluster. Upgrade the agent''s chart
+  with the values of a new token: `fleet token create NAME -n fleet-default --cluster-name
+  edge-1 --wait`, then `fleet token values`.'
 requests: []
 state: Registering
 steps:
@@ -21,7 +21,7 @@ steps:
   since: "2026-03-01T12:00:01Z"
   state: done
   step: place on the hub
-- detail: edge has ended; nobody needs it any more
+- detail: edge has expired and is no longer needed
   state: done
   step: registration token
 - detail: installed by its chart, version v1.2.3

@@ -2,9 +2,9 @@ exists: true
 expiries: []
 joinedBy: agent
 name: edge-1
-next: 'Somebody installs the agent''s chart on the cluster with the values of a token:
-  `fleet token create NAME -n fleet-default --cluster-name edge-1 --wait`, then `fleet
-  token values`.'
+next: 'Install the agent''s chart on the cluster with the values of a token: `fleet
+  token create NAME -n fleet-default --cluster-name edge-1 --wait`, then `fleet token
+  values`.'
 requests: []
 state: Registering
 steps:
@@ -12,14 +12,13 @@ steps:
   since: "2026-03-01T12:00:01Z"
   state: done
   step: place on the hub
-- detail: no agent has come with a token yet
+- detail: no agent has presented a token yet
   state: waits
   step: registration token
-- detail: the hub cannot see whether the agent's chart is installed before the agent
-    asks
+- detail: the hub cannot detect the agent until it requests registration
   state: waits
   step: agent on its cluster
-- detail: no request has come
+- detail: no ClusterRegistration received
   state: waits
   step: request
 - state: ahead

@@ -7,9 +7,9 @@ hubError:
   time: "2026-03-01T14:00:00Z"
 joinedBy: agent
 name: edge-1
-next: 'Nothing by itself: the hub cannot reach this cluster. Upgrade the agent''s
-  chart with the values of a new token: `fleet token create NAME -n fleet-default
-  --cluster-name edge-1 --wait`, then `fleet token values`.'
+next: 'Action required: the hub cannot reach this cluster. Upgrade the agent''s chart
+  with the values of a new token: `fleet token create NAME -n fleet-default --cluster-name
+  edge-1 --wait`, then `fleet token values`.'
 requests:
 - clientID: client-1
   clusterUID: 11111111-2222-3333-4444-555555555555
@@ -32,7 +32,7 @@ steps:
   since: "2026-03-01T12:00:01Z"
   state: done
   step: place on the hub
-- detail: token edge has ended, was deleted or never existed in fleet-default
+- detail: token edge has expired, was deleted or never existed in fleet-default
   reason: TokenUnknown
   state: failed
   step: registration token

@@ -15,8 +15,7 @@ identity:
   tokenDigest: 0123456789abcdef
 joinedBy: local
 name: local
-next: Nothing is awaited; the agent's credential is renewed by itself from 2026-04-30T12:00:02Z
-  on.
+next: No action needed; the agent's credential is renewed automatically from 2026-04-30T12:00:02Z.
 requests: []
 state: Connected
 steps:
@@ -24,10 +23,10 @@ steps:
   since: "2026-03-01T12:00:01Z"
   state: done
   step: place on the hub
-- detail: import-token-local has ended; nobody needs it any more
+- detail: import-token-local has expired and is no longer needed
   state: done
   step: registration token
-- detail: put there by the hub, namespace cattle-fleet-system
+- detail: deployed by the hub, namespace cattle-fleet-system
   since: "2026-03-01T12:00:04Z"
   state: done
   step: agent on its cluster
@@ -39,7 +38,7 @@ steps:
   since: "2026-03-01T12:00:06Z"
   state: done
   step: grant
-- detail: the agent has it and uses it
+- detail: in use by the agent
   since: "2026-03-01T12:00:07Z"
   state: done
   step: credential

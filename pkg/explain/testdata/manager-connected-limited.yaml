@@ -10,7 +10,7 @@ identity:
   pinnedKey: ec4916dd28fc4c10d78e287ca5d9cc51
 joinedBy: manager
 name: edge-1
-next: Nothing is awaited.
+next: No action needed.
 requests: []
 state: Connected
 steps:
@@ -21,7 +21,7 @@ steps:
 - detail: may not get clusterregistrationtokens
   state: unknown
   step: registration token
-- detail: put there by the hub, namespace cattle-fleet-system
+- detail: deployed by the hub, namespace cattle-fleet-system
   since: "2026-03-01T12:00:04Z"
   state: done
   step: agent on its cluster

@@ -8,8 +8,8 @@ expiries:
   what: kubeconfig's credential
 joinedBy: manager
 name: edge-1
-next: The agent fetches its credential, tests it and sends its first heartbeat, within
-  seconds if it runs and reaches the hub.
+next: The agent fetches and tests its credential, then sends its first heartbeat.
+  This takes seconds if it is running and can reach the hub.
 requests: []
 state: Registering
 steps:
@@ -17,11 +17,11 @@ steps:
   since: "2026-03-01T12:00:01Z"
   state: done
   step: place on the hub
-- detail: import-token-edge-1, ends 2026-03-02T00:00:00Z
+- detail: import-token-edge-1, expires 2026-03-02T00:00:00Z
   since: "2026-03-01T12:00:03Z"
   state: done
   step: registration token
-- detail: put there by the hub, namespace cattle-fleet-system
+- detail: deployed by the hub, namespace cattle-fleet-system
   since: "2026-03-01T12:00:04Z"
   state: done
   step: agent on its cluster

@@ -15,8 +15,8 @@ identity:
   tokenDigest: 0123456789abcdef
 joinedBy: manager
 name: edge-1
-next: The hub takes back what the agent was given and removes the Cluster; on the
-  cluster itself nothing is removed.
+next: The hub revokes the agent's access and deletes the Cluster; nothing is removed
+  from the downstream cluster.
 requests: []
 state: Leaving
 steps:
@@ -25,10 +25,10 @@ steps:
   since: "2026-03-02T08:00:00Z"
   state: waits
   step: place on the hub
-- detail: import-token-edge-1 has ended; nobody needs it any more
+- detail: import-token-edge-1 has expired and is no longer needed
   state: done
   step: registration token
-- detail: put there by the hub, namespace cattle-fleet-system
+- detail: deployed by the hub, namespace cattle-fleet-system
   since: "2026-03-01T12:00:04Z"
   state: done
   step: agent on its cluster
@@ -40,7 +40,7 @@ steps:
   since: "2026-03-01T12:00:06Z"
   state: done
   step: grant
-- detail: the agent has it and uses it
+- detail: in use by the agent
   since: "2026-03-01T12:00:07Z"
   state: done
   step: credential

@@ -8,8 +8,8 @@ expiries:
   what: kubeconfig's credential
 joinedBy: manager
 name: edge-1
-next: The agent asks for its registration as soon as its pod runs and reaches https://hub.example.com:6443;
-  if it does not, the hub puts it there once more 10 minutes after the import.
+next: The agent registers once its pod is running and can reach https://hub.example.com:6443;
+  otherwise the hub redeploys it 10 minutes after the import.
 requests: []
 state: Registering
 steps:
@@ -17,15 +17,15 @@ steps:
   since: "2026-03-01T12:00:01Z"
   state: done
   step: place on the hub
-- detail: import-token-edge-1, ends 2026-03-02T00:00:00Z
+- detail: import-token-edge-1, expires 2026-03-02T00:00:00Z
   since: "2026-03-01T12:00:03Z"
   state: done
   step: registration token
-- detail: put there by the hub, namespace cattle-fleet-system
+- detail: deployed by the hub, namespace cattle-fleet-system
   since: "2026-03-01T12:00:04Z"
   state: done
   step: agent on its cluster
-- detail: no request has come
+- detail: no ClusterRegistration received
   state: waits
   step: request
 - state: ahead

@@ -6,7 +6,7 @@ expiries:
   renewal: "2026-04-30T12:00:02Z"
   what: agent's credential
 - expires: "2031-08-23T12:00:00Z"
-  note: what the agent of this cluster was given
+  note: as provided to this cluster's agent
   what: hub's CA
 - expires: "2026-03-07T12:00:00Z"
   note: Secret fleet-default/edge-1-kubeconfig
@@ -22,8 +22,8 @@ identity:
   tokenDigest: 0123456789abcdef
 joinedBy: manager
 name: edge-1
-next: The cluster is connected and waits for nothing; but its kubeconfig's credential
-  ends 2026-03-07T12:00:00Z (in 5d), and somebody has to replace it.
+next: The cluster is connected, but its kubeconfig's credential expires 2026-03-07T12:00:00Z
+  (in 5d) and must be replaced.
 requests: []
 state: Connected
 steps:
@@ -31,10 +31,10 @@ steps:
   since: "2026-03-01T12:00:01Z"
   state: done
   step: place on the hub
-- detail: import-token-edge-1 has ended; nobody needs it any more
+- detail: import-token-edge-1 has expired and is no longer needed
   state: done
   step: registration token
-- detail: put there by the hub, namespace cattle-fleet-system
+- detail: deployed by the hub, namespace cattle-fleet-system
   since: "2026-03-01T12:00:04Z"
   state: done
   step: agent on its cluster
@@ -46,7 +46,7 @@ steps:
   since: "2026-03-01T12:00:06Z"
   state: done
   step: grant
-- detail: the agent has it and uses it
+- detail: in use by the agent
   since: "2026-03-01T12:00:07Z"
   state: done
   step: credential

@@ -7,7 +7,7 @@ hubError:
   time: "2026-03-01T12:00:01Z"
 joinedBy: manager
 name: edge-1
-next: 'The hub goes on by itself as soon as this is mended: namespace x belongs to
+next: 'The hub continues automatically once this is fixed: namespace x belongs to
   another cluster: delete it'
 requests: []
 state: Blocked
@@ -17,7 +17,7 @@ steps:
   since: "2026-03-01T12:00:01Z"
   state: failed
   step: place on the hub
-- detail: the hub makes import-token-edge-1 when it imports the cluster
+- detail: the hub creates import-token-edge-1 when it imports the cluster
   state: ahead
   step: registration token
 - detail: the hub has not imported the cluster yet

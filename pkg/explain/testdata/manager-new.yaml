@@ -2,16 +2,16 @@ exists: true
 expiries: []
 joinedBy: manager
 name: edge-1
-next: The hub makes the cluster's namespace as soon as its controller runs.
+next: The hub creates the cluster's namespace once its controller is running.
 requests: []
 state: Registering
 steps:
-- detail: the hub has not looked at this Cluster yet; it does as soon as its controller
-    runs
+- detail: the hub has not reconciled this Cluster yet; check that its controller is
+    running
   since: "2026-03-01T12:00:00Z"
   state: waits
   step: place on the hub
-- detail: the hub makes import-token-edge-1 when it imports the cluster
+- detail: the hub creates import-token-edge-1 when it imports the cluster
   state: ahead
   step: registration token
 - detail: the hub has not imported the cluster yet

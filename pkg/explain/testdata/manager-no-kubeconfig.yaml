@@ -16,7 +16,7 @@ steps:
   since: "2026-03-01T12:00:01Z"
   state: done
   step: place on the hub
-- detail: the hub makes import-token-edge-1 when it imports the cluster
+- detail: the hub creates import-token-edge-1 when it imports the cluster
   state: ahead
   step: registration token
 - detail: secret fleet-default/edge-1-kubeconfig does not exist

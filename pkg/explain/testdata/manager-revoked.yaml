@@ -17,7 +17,7 @@ identity:
   tokenDigest: 0123456789abcdef
 joinedBy: manager
 name: edge-1
-next: Nothing, until spec.revoked of the Cluster is taken off.
+next: Nothing, until spec.revoked of the Cluster is cleared.
 requests: []
 state: Revoked
 steps:
@@ -25,7 +25,7 @@ steps:
   since: "2026-03-01T12:00:01Z"
   state: done
   step: place on the hub
-- detail: import-token-edge-1 has ended; nobody needs it any more
+- detail: import-token-edge-1 has expired and is no longer needed
   state: done
   step: registration token
 - detail: the cluster is revoked (spec.revoked)
@@ -41,7 +41,7 @@ steps:
   since: "2026-03-01T12:00:06Z"
   state: done
   step: grant
-- detail: the agent had it and used it; it is good no longer
+- detail: used by the agent, but no longer valid
   since: "2026-03-01T12:00:07Z"
   state: done
   step: credential
@@ -54,6 +54,6 @@ steps:
   state: "off"
   step: afterwards
 unknown: []
-waitsFor: spec.revoked of the Cluster to be taken off
+waitsFor: spec.revoked of the Cluster to be cleared
 warnings: []
 workspace: fleet-default

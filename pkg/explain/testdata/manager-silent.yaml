@@ -20,8 +20,8 @@ identity:
   tokenDigest: 0123456789abcdef
 joinedBy: manager
 name: edge-1
-next: The hub puts the agent there again by itself, ever more slowly, at last every
-  30 minutes; if the agent is only cut off, it connects again by itself.
+next: The hub redeploys the agent automatically, with a backoff of up to 30 minutes;
+  if only the network is down, the agent reconnects automatically.
 requests: []
 state: Silent
 steps:
@@ -29,10 +29,10 @@ steps:
   since: "2026-03-01T12:00:01Z"
   state: done
   step: place on the hub
-- detail: import-token-edge-1 has ended; nobody needs it any more
+- detail: import-token-edge-1 has expired and is no longer needed
   state: done
   step: registration token
-- detail: put there by the hub, namespace cattle-fleet-system
+- detail: deployed by the hub, namespace cattle-fleet-system
   since: "2026-03-01T12:00:04Z"
   state: done
   step: agent on its cluster
@@ -44,7 +44,7 @@ steps:
   since: "2026-03-01T12:00:06Z"
   state: done
   step: grant
-- detail: the agent has it and uses it
+- detail: in use by the agent
   since: "2026-03-01T12:00:07Z"
   state: done
   step: credential

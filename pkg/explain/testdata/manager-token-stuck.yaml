@@ -7,8 +7,8 @@ hubError:
   time: "2026-03-01T12:00:03Z"
 joinedBy: manager
 name: edge-1
-next: Registration waits until the token can be used again, which the hub tries by
-  itself; the detail says what is in its way.
+next: Registration is blocked until the token is usable again. The hub retries automatically;
+  see the step's detail for the cause.
 requests: []
 state: Registering
 steps:

@@ -2,9 +2,8 @@ exists: false
 expiries: []
 joinedBy: agent
 name: edge-1
-next: 'Request request-new: a person decides whether to let it in: `fleet registration
-  approve request-new -n fleet-default`, or `fleet registration deny request-new -n
-  fleet-default`.'
+next: 'Request request-new: approve or deny it: `fleet registration approve request-new
+  -n fleet-default`, or `fleet registration deny request-new -n fleet-default`.'
 requests:
 - clientID: client-1
   clusterUID: 11111111-2222-3333-4444-555555555555
@@ -12,7 +11,7 @@ requests:
   - fleet registration approve request-new -n fleet-default
   - fleet registration deny request-new -n fleet-default
   created: "2026-03-01T12:01:00Z"
-  endedBy: a person decides whether to let it in
+  endedBy: approve or deny it
   granted: false
   keyFingerprint: ec4916dd28fc4c10d78e287ca5d9cc51
   message: because of WaitingForApproval
@@ -26,10 +25,10 @@ requests:
   workspace: fleet-default
 state: Requested
 steps:
-- detail: the hub makes the Cluster and its namespace when it grants a request
+- detail: the hub creates the Cluster and its namespace when it grants a request
   state: ahead
   step: place on the hub
-- detail: edge, ends 2026-03-02T00:00:00Z
+- detail: edge, expires 2026-03-02T00:00:00Z
   since: "2026-03-01T12:00:03Z"
   state: done
   step: registration token
