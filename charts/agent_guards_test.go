@@ -16,7 +16,7 @@ func TestAgentIsRefusedWithTheValueAndTheWayOut(t *testing.T) {
 		want   []string
 	}{
 		"no address": {func(i *install) { i.values = "token: a-secret\ntokenName: b\n" },
-			[]string{"value apiServerURL is empty", "ClusterRegistrationToken", "base64 -d", "chart fleet"}},
+			[]string{"value apiServerURL is empty", "ClusterRegistrationToken", "base64 -d", "fleet chart"}},
 		"no token's name": {func(i *install) { i.values = "token: a-secret\napiServerURL: https://hub\n" },
 			[]string{"value tokenName is empty", "ClusterRegistrationToken", "base64 -d"}},
 		"no token": {func(i *install) { i.values = "tokenName: b\napiServerURL: https://hub\n" },
@@ -28,7 +28,7 @@ func TestAgentIsRefusedWithTheValueAndTheWayOut(t *testing.T) {
 		"wrong release": {func(i *install) { i.release = "agent" },
 			[]string{"agent", "internal.managedReleaseName", "release name fleet-agent"}},
 		"another existing secret": {func(i *install) { i.values = "existingSecret: my-secret\n" },
-			[]string{"existingSecret is my-secret", "make it by that name", "fleet-agent-bootstrap"}},
+			[]string{"existingSecret is my-secret", "create it with that name", "fleet-agent-bootstrap"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			i := agent("")

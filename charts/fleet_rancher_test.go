@@ -59,7 +59,7 @@ gitops: {enabled: false}
 		noEnv("HTTP_PROXY"), noEnv("HTTPS_PROXY"), noEnv("NO_PROXY"),
 	)(t, r)
 	assert.Empty(t, pod(t, r).ImagePullSecrets)
-	assert.Contains(t, r.notes, "no address for agents yet")
+	assert.Contains(t, r.notes, "Set apiServerURL so that agents can reach the hub")
 }
 
 // Rancher installs the same values again and again: that must restart nothing.

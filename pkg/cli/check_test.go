@@ -46,7 +46,7 @@ func TestAFailedCheckIsShownWithItsRemedyAndEndsWithOne(t *testing.T) {
 	assert.Equal(t, 1, code)
 	assert.Regexp(t, `^kubeconfig for https://127\.0\.0\.1:\d+\n\nCHECK +RESULT +FOUND\ninput +ok `, out)
 	assert.Regexp(t, `\nauthentication +failed +the server refuses the token \(401\).*\n( +[^=].*\n)? +=> Put a credential`, out)
-	assert.Regexp(t, `\npermissions +skipped +not looked at, because check authentication failed\n`, out)
+	assert.Regexp(t, `\npermissions +skipped +skipped because check authentication failed\n`, out)
 	assert.Regexp(t, `^fleet: \d of \d+ checks failed\n$`, errOut)
 	assert.NotContains(t, out+errOut, "s3cret")
 }
@@ -115,7 +115,7 @@ func TestWhatIsTypedWrongForACheck(t *testing.T) {
 		says  string
 	}{
 		"no file":                   {nil, usageError, "needs a file"},
-		"two files":                 {[]string{"a", "b"}, usageError, "one too many"},
+		"two files":                 {[]string{"a", "b"}, usageError, "unexpected argument"},
 		"an unknown form":           {[]string{"-o", "xml", "a"}, usageError, "--output"},
 		"an unknown mode":           {[]string{"--tls-mode", "lenient", "a"}, usageError, "strict or system-store"},
 		"a file that is none":       {[]string{missing}, 1, "no such file"},

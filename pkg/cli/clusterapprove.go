@@ -67,9 +67,9 @@ func approveCluster(c *cli.Context) error {
 		}
 	}
 	return present(c, done, func(out io.Writer) error {
-		text := "approved, updates resume; the suspected clone was"
+		text := "approved, updates resume; CloneSuspected cleared"
 		if !done.Approved {
-			text = "nothing was written; the suspected clone is"
+			text = "nothing was written; CloneSuspected remains"
 		}
 		_, err := fmt.Fprintf(out, "%s/%s: %s (%s)\n", done.Workspace, done.Name, text, printable(clone.Message(cluster), maxSentence))
 		return err

@@ -148,7 +148,7 @@ func TestExplainWorksForWhoMayReadOnlyPart(t *testing.T) {
 			assert.NotEmpty(t, e.Next)
 			for _, part := range parts {
 				if part == "/leases" {
-					assert.Contains(t, strings.Join(e.Unknown, "\n"), "you may not get leases")
+					assert.Contains(t, strings.Join(e.Unknown, "\n"), "no permission to get leases")
 				}
 			}
 		})
@@ -162,11 +162,11 @@ func TestExplainOfWhatDoesNotExist(t *testing.T) {
 	code, out, errOut := typed("cluster", "explain", "nope")
 	assert.Equal(t, 1, code)
 	assert.Empty(t, out)
-	assert.Equal(t, "fleet: there is no Cluster nope in workspace fleet-default, nor in any other; `fleet cluster list` shows what there is\n", errOut)
+	assert.Equal(t, "fleet: there is no Cluster nope in workspace fleet-default or any other; see `fleet cluster list`\n", errOut)
 
 	code, _, errOut = typed("cluster", "explain", "twin")
 	assert.Equal(t, 1, code)
-	assert.Contains(t, errOut, "but with -n team-a, -n team-b")
+	assert.Contains(t, errOut, "try -n team-a, -n team-b")
 }
 
 func TestExplainFindsTheOnlyClusterOfAName(t *testing.T) {
@@ -182,7 +182,7 @@ func TestExplainFindsTheOnlyClusterOfAName(t *testing.T) {
 
 	code, _, errOut = typed("cluster", "explain", "local", "-n", "fleet-default")
 	assert.Equal(t, 1, code, "whoever names a workspace means that one")
-	assert.Contains(t, errOut, "but with -n fleet-local")
+	assert.Contains(t, errOut, "try -n fleet-local")
 }
 
 func TestWhatIsNoHubIsSaid(t *testing.T) {
@@ -190,7 +190,7 @@ func TestWhatIsNoHubIsSaid(t *testing.T) {
 	for _, line := range []string{"cluster list", "cluster explain a", "cluster redeploy a", "token list", "token create a", "token values a", "registration list", "registration approve a"} {
 		code, _, errOut := typed(strings.Fields(line)...)
 		assert.Equal(t, 1, code, line)
-		assert.Contains(t, errOut, "this cluster is no hub", line)
+		assert.Contains(t, errOut, "this cluster is not a hub", line)
 	}
 }
 

@@ -26,8 +26,8 @@ func TestRedeployingRaisesTheGenerationAndSaysWhatFollows(t *testing.T) {
 	h.put("Cluster", aCluster("fleet-default", "other"))
 	code, out, errOut := typed("cluster", "redeploy", "edge-1", "edge-2")
 	require.Zero(t, code, errOut)
-	assert.Equal(t, "fleet-default/edge-1 (generation 8): the hub puts the agent there once more, and its pod is replaced\n"+
-		"fleet-default/edge-2 (generation 1): its agent is replaced by its bundle\n", out)
+	assert.Equal(t, "fleet-default/edge-1 (generation 8): the hub will redeploy the agent and replace its pod\n"+
+		"fleet-default/edge-2 (generation 1): the agent bundle will replace its agent\n", out)
 	assert.Equal(t, int64(8), generationOf(h, "fleet-default", "edge-1"))
 	assert.Equal(t, int64(1), generationOf(h, "fleet-default", "edge-2"))
 	assert.Zero(t, generationOf(h, "fleet-default", "other"))
@@ -67,7 +67,7 @@ func TestRedeployingByNameGoesOnAfterOneThatCannotBe(t *testing.T) {
 	code, out, errOut := typed("cluster", "redeploy", "a", "nope", "b")
 	assert.Equal(t, 1, code)
 	assert.Contains(t, out, "fleet-default/b (generation 1)")
-	assert.Contains(t, errOut, "cluster fleet-default/a is not redeployed: it is revoked (spec.revoked)")
+	assert.Contains(t, errOut, "cannot redeploy cluster fleet-default/a: it is revoked (spec.revoked)")
 	assert.Contains(t, errOut, "there is no Cluster nope")
 }
 
@@ -76,7 +76,7 @@ func TestADryRunRedeploysNothing(t *testing.T) {
 	h.put("Cluster", aCluster("fleet-default", "a", imports))
 	code, out, _ := typed("cluster", "redeploy", "a", "--dry-run")
 	assert.Zero(t, code)
-	assert.Contains(t, out, "would be: ")
+	assert.Contains(t, out, "dry run: ")
 	assert.Empty(t, h.Writes())
 }
 

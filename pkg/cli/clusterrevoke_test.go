@@ -98,7 +98,7 @@ func TestAReadmittedClusterSaysWhatItsAgentNeeds(t *testing.T) {
 		change func(*fleet.Cluster)
 		says   string
 	}{
-		"imported":            {imports, "the hub imports it again by itself"},
+		"imported":            {imports, "the hub will import it again automatically"},
 		"joined by its agent": {placed, "fleet token create NAME -n fleet-default --cluster-name edge-1 --wait"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -121,8 +121,8 @@ func TestARevocationThatTheHubDoesNotCarryOutHoldsAllTheSame(t *testing.T) {
 	h.put("Cluster", aCluster("fleet-default", "edge-1"))
 	code, _, errOut := typed("cluster", "revoke", "edge-1", "--timeout", "1s")
 	assert.Equal(t, 1, code)
-	assert.Contains(t, errOut, "spec.revoked is true, and holds; waited 1s in vain")
-	assert.Contains(t, errOut, "does its controller run?")
+	assert.Contains(t, errOut, "spec.revoked remains true, but timed out after 1s")
+	assert.Contains(t, errOut, "check that its controller is running")
 	assert.True(t, stored[fleet.Cluster](h, "Cluster", "fleet-default", "edge-1").Spec.Revoked)
 }
 
@@ -149,7 +149,7 @@ func TestAClusterThatIsBeingDeletedIsRevokedAndMayBeGoneThen(t *testing.T) {
 	code, out, errOut := typed("cluster", "revoke", "edge-1")
 	require.Zero(t, code, errOut)
 	assert.True(t, ordered)
-	assert.Contains(t, out, "fleet-default/edge-1: its agent has lost its access to the hub; what keeps it away goes with the Cluster")
+	assert.Contains(t, out, "fleet-default/edge-1: its agent has lost its access to the hub; the Cluster is being deleted, after which it can register again")
 }
 
 func TestOrdersWithoutSenseAreRefused(t *testing.T) {
@@ -162,10 +162,10 @@ func TestOrdersWithoutSenseAreRefused(t *testing.T) {
 	h.Reset()
 	for line, says := range map[string]string{
 		"readmit mine":  "cluster fleet-default/mine: it is not revoked",
-		"revoke theirs": "another manager has it",
+		"revoke theirs": "managed externally",
 		"readmit going": "it is being deleted",
 		"revoke nope":   "there is no Cluster nope",
-		"approve mine":  "there is nothing to approve",
+		"approve mine":  "nothing to approve",
 	} {
 		code, _, errOut := typed(append([]string{"cluster"}, strings.Fields(line)...)...)
 		assert.Equal(t, 1, code, line)
@@ -173,7 +173,7 @@ func TestOrdersWithoutSenseAreRefused(t *testing.T) {
 	}
 	code, out, _ := typed("cluster", "revoke", "mine", "--dry-run")
 	assert.Zero(t, code)
-	assert.Contains(t, out, "would be: ")
+	assert.Contains(t, out, "dry run: ")
 	assert.Empty(t, h.Writes())
 }
 
@@ -209,7 +209,7 @@ func TestWatchesAreCutByADescriptionAlone(t *testing.T) {
 	h.obey("edge-1")
 	code, out, errOut := typed("cluster", "revoke", "edge-1", "--cut-watches")
 	require.Zero(t, code, errOut)
-	assert.Contains(t, out, "all watches on BundleDeployments were ended")
+	assert.Contains(t, out, "all watches on BundleDeployments were closed")
 	definition := h.Object("CustomResourceDefinition", "", names.DeploymentDefinition)
 	first := descriptionOf(t, definition.Object)
 	assert.True(t, strings.HasPrefix(first, "A deployment."+cutMark), first)
@@ -233,7 +233,7 @@ func TestWhoMayNotCutWatchesIsToldThatTheRestIsDone(t *testing.T) {
 	h.obey("edge-1", forbids("/customresourcedefinitions/"))
 	code, _, errOut := typed("cluster", "revoke", "edge-1", "--cut-watches")
 	assert.Equal(t, 1, code)
-	assert.Contains(t, errOut, "cluster fleet-default/edge-1 is revoked, but its watches were not cut: that needs the right to get and update CustomResourceDefinition bundledeployments.fleet.cattle.io")
+	assert.Contains(t, errOut, "cluster fleet-default/edge-1 is revoked, but its watches were not closed: you need permission to get and update CustomResourceDefinition bundledeployments.fleet.cattle.io")
 	assert.True(t, stored[fleet.Cluster](h, "Cluster", "fleet-default", "edge-1").Spec.Revoked)
 }
 
@@ -258,7 +258,7 @@ func TestASuspicionIsTakenOffByAPerson(t *testing.T) {
 
 	code, out, errOut = typed("cluster", "approve", "edge-1")
 	require.Zero(t, code, errOut)
-	assert.Contains(t, out, "is approved")
+	assert.Contains(t, out, "approved, updates resume")
 	assert.Equal(t, map[string]string{"mine": "kept"}, stored[fleet.Cluster](h, "Cluster", "fleet-default", "edge-1").Annotations)
 }
 
@@ -281,6 +281,6 @@ func TestASuspicionThatIsNewerThanWhatWasReadStands(t *testing.T) {
 	})
 	code, _, errOut := typed("cluster", "approve", "edge-1")
 	assert.Equal(t, 1, code)
-	assert.Contains(t, errOut, "has changed since it was read")
+	assert.Contains(t, errOut, "changed since they were read")
 	assert.NotEmpty(t, stored[fleet.Cluster](h, "Cluster", "fleet-default", "edge-1").Annotations[names.CloneAnnotation])
 }

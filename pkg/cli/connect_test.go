@@ -60,7 +60,7 @@ func TestWhoMayNotListAllWorkspacesSeesTheUsualOne(t *testing.T) {
 	code, out, errOut := typed("cluster", "list")
 	require.Zero(t, code, errOut)
 	assert.Contains(t, out, "edge-1")
-	assert.Equal(t, "You may not list all workspaces; this is fleet-default.\n", errOut)
+	assert.Equal(t, "No permission to list all workspaces; showing fleet-default.\n", errOut)
 
 	code, out, errOut = typed("cluster", "list", "-A")
 	assert.Equal(t, 1, code)

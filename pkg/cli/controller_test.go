@@ -50,7 +50,7 @@ func TestTheHelpOfBothRolesSaysThatNothingIsServedFromOutside(t *testing.T) {
 	for _, role := range []string{"controller", "agent"} {
 		code, out, _ := typed(role, "--help")
 		assert.Zero(t, code)
-		assert.Regexp(t, `--metrics-bind-address.*default: :8080; with --kubeconfig nowhere`, out)
-		assert.Regexp(t, `--health-bind-address.*default: :8081; with --kubeconfig nowhere`, out)
+		assert.Regexp(t, `--metrics-bind-address.*default: :8080; disabled with --kubeconfig`, out)
+		assert.Regexp(t, `--health-bind-address.*default: :8081; disabled with --kubeconfig`, out)
 	}
 }

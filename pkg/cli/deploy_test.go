@@ -94,7 +94,7 @@ func TestABundleWithAServiceAccountNeedsTheAgentsNamespace(t *testing.T) {
 	file, _ := targeted(t, aBundle(configMapYAML, func(b *fleet.Bundle) { b.Spec.ServiceAccount = "deployer" }))
 	code, _, errOut := typed("deploy", "-i", file)
 	assert.Equal(t, usageError, code)
-	assert.Contains(t, errOut, "name that with --agent-namespace")
+	assert.Contains(t, errOut, "specify that namespace with --agent-namespace")
 }
 
 func TestFilesThatDeployCannotUse(t *testing.T) {
@@ -113,16 +113,16 @@ func TestFilesThatDeployCannotUse(t *testing.T) {
 		return content + "---\n" + string(out)
 	}
 	for says, text := range map[string]string{
-		"there is no Content s-":          deployment,
-		"has 0 BundleDeployments":         content,
-		"has 2 BundleDeployments":         content + "---\n" + deployment + "---\n" + deployment,
-		`kind "Pod" has no business here`: "kind: Pod",
-		"spec.ociContents":                edited(func(u *unstructured.Unstructured) { set(u, true, "spec", "ociContents") }),
-		"spec.deploymentID is empty":      edited(func(u *unstructured.Unstructured) { set(u, "", "spec", "deploymentID") }),
-		"its values are in the Secret":    edited(func(u *unstructured.Unstructured) { set(u, "abc", "spec", "valuesHash") }),
-		"which only that agent deploys":   edited(func(u *unstructured.Unstructured) { u.SetName("fleet-agent-edge-1") }),
-		"has other values than":           edited(func(u *unstructured.Unstructured) { set(u, "abc", "spec", "valuesHash") }) + "---\nkind: Secret\nmetadata: {name: app, namespace: " + names.ClusterNamespace("fleet-default", "edge-1") + "}\n",
-		"is damaged":                      strings.Replace(content, "sha256sum: ", "sha256sum: 0", 1) + "---\n" + deployment,
+		"referenced by spec.deploymentID, is missing": deployment,
+		"has 0 BundleDeployments":                     content,
+		"has 2 BundleDeployments":                     content + "---\n" + deployment + "---\n" + deployment,
+		`unexpected kind "Pod"`:                       "kind: Pod",
+		"spec.ociContents":                            edited(func(u *unstructured.Unstructured) { set(u, true, "spec", "ociContents") }),
+		"spec.deploymentID is empty":                  edited(func(u *unstructured.Unstructured) { set(u, "", "spec", "deploymentID") }),
+		"requires the values Secret":                  edited(func(u *unstructured.Unstructured) { set(u, "abc", "spec", "valuesHash") }),
+		"which only the agent can deploy":             edited(func(u *unstructured.Unstructured) { u.SetName("fleet-agent-edge-1") }),
+		"does not match spec.valuesHash":              edited(func(u *unstructured.Unstructured) { set(u, "abc", "spec", "valuesHash") }) + "---\nkind: Secret\nmetadata: {name: app, namespace: " + names.ClusterNamespace("fleet-default", "edge-1") + "}\n",
+		"is damaged":                                  strings.Replace(content, "sha256sum: ", "sha256sum: 0", 1) + "---\n" + deployment,
 	} {
 		code, out, errOut := typed("deploy", "-i", fileOf(t, text), "--dry-run")
 		assert.Equal(t, 1, code, says)
@@ -145,7 +145,7 @@ func TestAListIsDeployedAndWhatIsLeftOutIsTold(t *testing.T) {
 	require.Zero(t, code, errOut)
 	assert.Contains(t, out, "name: settings")
 	assert.Contains(t, errOut, `unknown field "spec.option"`)
-	assert.Contains(t, errOut, "only an agent copies them to its cluster")
+	assert.Contains(t, errOut, "only an agent copies them from the hub")
 
 	code, _, errOut = typed("deploy", "-i", fileOf(t, "kind: BundleDeployment\nspec: {options: 5}\n"), "-d")
 	assert.Equal(t, 1, code)

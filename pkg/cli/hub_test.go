@@ -62,7 +62,7 @@ func TestAContextThatIsNotThereIsTold(t *testing.T) {
 	newTestHub(t, "")
 	code, _, errOut := typed("cluster", "list", "--context", "nope")
 	assert.Equal(t, 1, code)
-	assert.Equal(t, "fleet: --context is \"nope\": the kubeconfig has no such context, but hub\n", errOut)
+	assert.Equal(t, "fleet: --context is \"nope\": the kubeconfig has no such context; available: hub\n", errOut)
 }
 
 func TestAnEmptyListSaysWhereItLooked(t *testing.T) {

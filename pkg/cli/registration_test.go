@@ -50,8 +50,8 @@ func TestANewMachineIsShownWithTheClusterThatItWouldBe(t *testing.T) {
 	code, out, errOut := typed("registration", "approve", "request-new", "--dry-run")
 	require.Zero(t, code, errOut)
 	assert.Contains(t, cells(out), []string{"new cluster", name})
-	assert.Contains(t, cells(out), []string{"  labels asked for", "env=prod, fleet.cattle.io/x=y, zone=a"})
-	assert.Contains(t, cells(out), []string{"  not given", "fleet.cattle.io/x, zone"})
+	assert.Contains(t, cells(out), []string{"  requested labels", "env=prod, fleet.cattle.io/x=y, zone=a"})
+	assert.Contains(t, cells(out), []string{"  dropped labels", "fleet.cattle.io/x, zone"})
 
 	code, out, errOut = typed("cluster", "explain", name)
 	require.Zero(t, code, errOut)
@@ -67,7 +67,7 @@ func TestADecisionIsWrittenAfterItWasShown(t *testing.T) {
 	}{
 		"approve": {explain.ReasonWaitingForApproval, "approve request-x", fleet.RegistrationApproval{Decision: "approve", By: "jane"}, "Approved by jane."},
 		"replace": {explain.ReasonIdentityConflict, "approve request-x --replace --reason rebuilt", fleet.RegistrationApproval{Decision: "replace", By: "jane", Reason: "rebuilt"}, "the old agent loses its access"},
-		"deny":    {explain.ReasonIdentityConflict, "deny --reason=stranger request-x", fleet.RegistrationApproval{Decision: "deny", By: "jane", Reason: "stranger"}, "Denied by jane. The request gets nothing"},
+		"deny":    {explain.ReasonIdentityConflict, "deny --reason=stranger request-x", fleet.RegistrationApproval{Decision: "deny", By: "jane", Reason: "stranger"}, "Denied by jane. No access is granted"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newTestHub(t, "")
@@ -118,11 +118,11 @@ func TestDecisionsWithoutSenseWriteNothing(t *testing.T) {
 		says    string
 	}{
 		"no such request":        {nil, "approve request-y", "there is no ClusterRegistration request-y in workspace fleet-default"},
-		"without replace":        {refusedFor(explain.ReasonIdentityConflict, "edge-1"), "approve request-x", "ClusterRegistration fleet-default/request-x: it brings another identity"},
+		"without replace":        {refusedFor(explain.ReasonIdentityConflict, "edge-1"), "approve request-x", "ClusterRegistration fleet-default/request-x: its identity differs"},
 		"granted":                {grantedFor("edge-1"), "deny request-x", "--take-back"},
-		"refused for good":       {refusedFor(registration.ReasonClusterGone, "edge-1"), "deny request-x", "for good (ClusterGone)"},
-		"for another reason":     {refusedFor("TokenUnknown", ""), "approve request-x", "something else (TokenUnknown)"},
-		"replace without reason": {refusedFor(explain.ReasonWaitingForApproval, "bound"), "approve request-x --replace", "leave --replace out"},
+		"refused for good":       {refusedFor(registration.ReasonClusterGone, "edge-1"), "deny request-x", "permanently (ClusterGone)"},
+		"for another reason":     {refusedFor("TokenUnknown", ""), "approve request-x", "not waiting for approval (TokenUnknown)"},
+		"replace without reason": {refusedFor(explain.ReasonWaitingForApproval, "bound"), "approve request-x --replace", "omit --replace"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newTestHub(t, "")
@@ -155,7 +155,7 @@ func TestADryRunDecidesNothing(t *testing.T) {
 	h.put("ClusterRegistration", aRequest("fleet-default", "request-x", refusedFor(explain.ReasonWaitingForApproval, "")))
 	code, out, errOut := typed("registration", "approve", "request-x", "--dry-run")
 	require.Zero(t, code, errOut)
-	assert.Contains(t, out, "Nothing was written. Without --dry-run: Approved by jane. The hub grants the request")
+	assert.Contains(t, out, "Nothing was written. Without --dry-run: Approved by jane. The agent should register")
 	assert.Empty(t, h.Writes())
 }
 
@@ -178,7 +178,7 @@ func TestWhatWasGrantedIsTakenBackOnRequest(t *testing.T) {
 	h.put("ClusterRegistration", aRequest("fleet-default", "request-x", grantedFor("edge-1")))
 	code, out, errOut := typed("registration", "deny", "request-x", "--take-back")
 	require.Zero(t, code, errOut)
-	assert.Contains(t, out, "takes back what the request was granted")
+	assert.Contains(t, out, "revokes the grant")
 	assert.Equal(t, "deny", stored[fleet.ClusterRegistration](h, "ClusterRegistration", "fleet-default", "request-x").Status.Approval.Decision)
 }
 
@@ -252,7 +252,7 @@ func TestAnApprovalIsForTheKeyThatWasCompared(t *testing.T) {
 	code, _, errOut := typed("registration", "approve", "request-x", "--key", strings.Repeat("b", 32))
 	assert.Equal(t, 1, code)
 	assert.Contains(t, errOut, fingerprint)
-	assert.Contains(t, errOut, "nothing was decided")
+	assert.Contains(t, errOut, "nothing was changed")
 	assert.Empty(t, h.Writes())
 
 	code, _, errOut = typed("registration", "approve", "request-x", "--key", fingerprint)

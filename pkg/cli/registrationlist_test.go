@@ -29,7 +29,7 @@ func TestRequestsAreListedAndThePendingOnesApart(t *testing.T) {
 		{"fleet-default", "request-c", "edge-1", "client-1", "edge", "Denied", "5m"},
 		{"team-a", "request-d", "-", "client-1", "edge", "TokenUnknown", "5m"},
 	}, cells(out))
-	assert.Contains(t, errOut, "Waiting for a person's decision: 1.")
+	assert.Contains(t, errOut, "Waiting for approval: 1.")
 
 	code, out, errOut = typed("registration", "list", "--pending", "-o", "json")
 	require.Zero(t, code)
@@ -56,6 +56,6 @@ func TestWhoMayNotSeeWhatRequestsAreAboutIsToldSo(t *testing.T) {
 	require.Zero(t, code, errOut)
 	assert.Contains(t, out, "request-new")
 	assert.NotContains(t, out, "new: ", "its name depends on the token")
-	assert.Contains(t, errOut, "What is said of the requests is not complete: listing clusterregistrationtokens: you may not")
+	assert.Contains(t, errOut, "The output is incomplete: listing clusterregistrationtokens: you may not")
 	assert.NotContains(t, errOut, "listing clusters:")
 }

@@ -84,7 +84,7 @@ func TestTheCheckOfAnAgentSaysWhatIsWrong(t *testing.T) {
 func TestACheckWaitsForAWhileAndSaysWhatWasWrongLast(t *testing.T) {
 	r := checked(configuration("{}"))
 	err := awaitRole(t.Context(), r, 10*time.Millisecond, hubWorks)
-	assert.ErrorContains(t, err, "not working after 10ms: leader: ")
+	assert.ErrorContains(t, err, "not healthy after 10ms: leader: ")
 
 	_, err = r.clients.CoordinationV1().Leases(checkedNamespace).Create(t.Context(), lease(names.ControllerLease, "pod", 0), metav1.CreateOptions{})
 	require.NoError(t, err)

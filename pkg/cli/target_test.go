@@ -59,7 +59,7 @@ func TestTargetSaysWhichClustersItCannotServe(t *testing.T) {
 	code, out, errOut := typed("target", "-b", written(t, aBundle(configMapYAML)))
 	assert.Equal(t, 1, code)
 	assert.Contains(t, out, names.ClusterNamespace("fleet-default", "edge-1"))
-	assert.Contains(t, errOut, "Not made: cluster fleet-default/homeless: the cluster has no namespace on the hub yet")
+	assert.Contains(t, errOut, "Skipped: cluster fleet-default/homeless: the cluster has no namespace on the hub yet")
 
 	code, out, errOut = typed("target", "-b", written(t, aBundle(configMapYAML, func(b *fleet.Bundle) { b.Spec.Targets = nil })))
 	assert.Zero(t, code)
@@ -131,8 +131,8 @@ func TestFilesThatTargetCannotUse(t *testing.T) {
 		"kind: GitRepo\nmetadata: {name: x}\n": "it must be a Bundle",
 		"kind: Bundle\n":                       "metadata.name",
 		"kind: [":                              "YAML parse error",
-		"kind: Bundle\nspec: 5\n":              "is no Bundle: spec cannot be a number",
-		"kind: Bundle\nspec: {targets: 5}\n":   "is no Bundle: spec.targets cannot be a number",
+		"kind: Bundle\nspec: 5\n":              "is not a valid Bundle: spec cannot be a number",
+		"kind: Bundle\nspec: {targets: 5}\n":   "is not a valid Bundle: spec.targets cannot be a number",
 		"\xc3\x28":                             "not valid UTF-8",
 	} {
 		file := filepath.Join(t.TempDir(), "bundle.yaml")
@@ -144,10 +144,10 @@ func TestFilesThatTargetCannotUse(t *testing.T) {
 	}
 	for line, says := range map[string]string{
 		"target":                       "needs --bundle-file",
-		"target -b x --explain --diff": "exclude each other",
-		"target -b x --cluster A_b":    "cannot be",
+		"target -b x --explain --diff": "mutually exclusive",
+		"target -b x --cluster A_b":    "is invalid",
 		"deploy":                       "needs --input-file",
-		"deploy -i x --diff -d":        "exclude each other",
+		"deploy -i x --diff -d":        "mutually exclusive",
 	} {
 		code, _, errOut := typed(strings.Fields(line)...)
 		assert.Equal(t, usageError, code, line)
@@ -156,7 +156,7 @@ func TestFilesThatTargetCannotUse(t *testing.T) {
 	other := written(t, aBundle("x"))
 	code, _, errOut := typed("target", "-b", other, "-n", "team")
 	assert.Equal(t, usageError, code)
-	assert.Contains(t, errOut, "-n team is another")
+	assert.Contains(t, errOut, "does not match -n team")
 }
 
 func TestNamesOfClustersAndBundlesAreCompleted(t *testing.T) {
@@ -192,7 +192,7 @@ func TestFilesThatCannotBeReadAreNamedWithTheWayOut(t *testing.T) {
 	for path, says := range map[string]string{
 		filepath.Join(dir, "missing.yaml"): "no such file or directory; name another file",
 		dir:                                "is a directory: name a file",
-		large:                              "it is not the file of one bundle",
+		large:                              "check that it is a Bundle file",
 	} {
 		for _, line := range [][]string{{"target", "-b", path}, {"deploy", "-i", path, "-d"}} {
 			code, out, errOut := typed(line...)

@@ -126,7 +126,7 @@ func (r tokenRow) limits() string {
 		said = append(said, fmt.Sprintf("%d clients", n))
 	}
 	if r.RequireApproval {
-		said = append(said, "approved clusters")
+		said = append(said, "approved requests only")
 	}
 	if len(said) == 0 {
 		said = append(said, "any cluster")

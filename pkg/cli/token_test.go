@@ -60,7 +60,7 @@ func TestATokenIsMadeAsItWasAskedFor(t *testing.T) {
 			h := newTestHub(t, "")
 			code, out, errOut := typed(append([]string{"token", "create"}, strings.Fields(line)...)...)
 			require.Zero(t, code, errOut)
-			assert.Contains(t, out, "Made token fleet-default/edge for ")
+			assert.Contains(t, out, "Created token fleet-default/edge for ")
 			assert.Contains(t, out, "`(umask 077; fleet token values edge -n fleet-default --wait > values.yaml)`")
 			assert.Equal(t, want, stored[fleet.ClusterRegistrationToken](h, "ClusterRegistrationToken", "fleet-default", "edge").Spec)
 		})
@@ -83,7 +83,7 @@ func TestATokenThatExistsIsNotMadeAgain(t *testing.T) {
 	code, out, errOut := typed("token", "create", "edge")
 	assert.Equal(t, 1, code)
 	assert.Empty(t, out)
-	assert.Equal(t, "fleet: ClusterRegistrationToken fleet-default/edge exists already: take another name, or delete it with `fleet token delete edge -n fleet-default`\n", errOut)
+	assert.Equal(t, "fleet: ClusterRegistrationToken fleet-default/edge already exists: choose another name, or delete it with `fleet token delete edge -n fleet-default`\n", errOut)
 }
 
 func TestAWorkspaceThatIsMissingIsSaid(t *testing.T) {
@@ -134,12 +134,12 @@ func TestWaitingEndsWhereNothingCanCome(t *testing.T) {
 		"no agent could trust":    {notReady(registration.TokenWithoutServerCA), "not ready: NoServerCA: because of NoServerCA\n"},
 		"it has ended": {func(t *fleet.ClusterRegistrationToken) {
 			t.Status.Expires = &metav1.Time{Time: time.Now().Add(-time.Hour)}
-		}, "has ended at"},
+		}, "expired at"},
 		"it is being deleted": {func(t *fleet.ClusterRegistrationToken) {
 			t.DeletionTimestamp = ptr(metav1.Now())
 			t.Finalizers = []string{"example.com/x"}
 		}, "is being deleted"},
-		"it takes too long": {notReady(registration.TokenWaitsForAccount), "waited 300ms in vain: ClusterRegistrationToken fleet-default/edge is not ready: WaitingForAccount"},
+		"it takes too long": {notReady(registration.TokenWaitsForAccount), "timed out after 300ms: ClusterRegistrationToken fleet-default/edge is not ready: WaitingForAccount"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newTestHub(t, "")
@@ -164,7 +164,7 @@ func TestOnlyTheValuesGoToStandardOutput(t *testing.T) {
 	code, out, errOut := typed("token", "values", "edge")
 	assert.Zero(t, code)
 	assert.Equal(t, values, out, "as it is, with its lines")
-	assert.Contains(t, errOut, "The hub says of token fleet-default/edge: apiServerURL is empty")
+	assert.Contains(t, errOut, "Status of token fleet-default/edge: apiServerURL is empty")
 }
 
 func TestValuesThatAreNotThereAreRefused(t *testing.T) {
@@ -172,21 +172,21 @@ func TestValuesThatAreNotThereAreRefused(t *testing.T) {
 		prepare func(*testHub)
 		says    string
 	}{
-		"no token":          {func(*testHub) {}, "there is no ClusterRegistrationToken edge in workspace fleet-default, nor in any other; `fleet token list` shows what there is; a token whose TTL is over is deleted"},
-		"a token elsewhere": {func(h *testHub) { h.put("ClusterRegistrationToken", aToken("team-a", "edge")) }, "there is no ClusterRegistrationToken edge in workspace fleet-default, but with -n team-a"},
-		"not looked at":     {func(h *testHub) { h.put("ClusterRegistrationToken", aToken("fleet-default", "edge")) }, "not looked at it yet; add --wait"},
+		"no token":          {func(*testHub) {}, "there is no ClusterRegistrationToken edge in workspace fleet-default or any other; see `fleet token list`; expired tokens are deleted"},
+		"a token elsewhere": {func(h *testHub) { h.put("ClusterRegistrationToken", aToken("team-a", "edge")) }, "there is no ClusterRegistrationToken edge in workspace fleet-default; try -n team-a"},
+		"not looked at":     {func(h *testHub) { h.put("ClusterRegistrationToken", aToken("fleet-default", "edge")) }, "not reconciled it yet; add --wait"},
 		"not ready": {func(h *testHub) {
 			h.put("ClusterRegistrationToken", aToken("fleet-default", "edge", notReady("WaitingForToken")))
 		}, "is not ready: WaitingForToken: because of WaitingForToken; add --wait"},
 		"no Secret":           {func(h *testHub) { h.put("ClusterRegistrationToken", aToken("fleet-default", "edge", usable)) }, "reading Secret fleet-default/edge"},
-		"a Secret of another": {foreignValues, "is not of token edge"},
+		"a Secret of another": {foreignValues, "does not belong to token edge"},
 		"a Secret without key": {func(h *testHub) {
 			h.put("ClusterRegistrationToken", aToken("fleet-default", "edge", usable))
 			h.putValues("fleet-default", "edge", "")
 		}, "has no key values"},
 		"a Secret under a path": {func(h *testHub) {
 			h.put("ClusterRegistrationToken", aToken("fleet-default", "edge", usable, func(t *fleet.ClusterRegistrationToken) { t.Status.SecretName = "../x" }))
-		}, "is no name of a Secret"},
+		}, "is not a valid Secret name"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newTestHub(t, "")
@@ -226,9 +226,9 @@ func TestTokensAreListed(t *testing.T) {
 	code, out, errOut := typed("token", "list")
 	require.Zero(t, code, errOut)
 	assert.Equal(t, [][]string{
-		{"WORKSPACE", "NAME", "STATE", "ENDS", "GOOD FOR", "SECRET", "NOTE"},
+		{"WORKSPACE", "NAME", "STATE", "EXPIRES", "VALID FOR", "SECRET", "NOTE"},
 		{"fleet-default", "a", "SecretConflict", "never", "any cluster", "-", "because of SecretConflict"},
-		{"fleet-default", "b", "Ready", "in 12h", "cluster edge-2, who is approved, 2 of 5 used", "b", "evil ?[2J"},
+		{"fleet-default", "b", "Ready", "in 12h", "cluster edge-2, approved requests only, 2 of 5 used", "b", "evil ?[2J"},
 		{"fleet-default", "c", "Ready", "in 12h", "any cluster, 3 used", "c", "TooManyRequests: 500 requests"},
 		{"team-a", "import-token-edge-1", "Ready", "in 12h", "import of edge-1", "import-token-edge-1", "-"},
 	}, cells(out))
@@ -275,7 +275,7 @@ func TestATokenThatCannotServeAnybodyIsNotMade(t *testing.T) {
 		says string
 	}{
 		{[]string{"create", "edge", "--client-id", strings.Repeat("c", 254)}, "may have 253"},
-		{[]string{"create", "edge", "--client-id", "a\x01b"}, "which no agent can have"},
+		{[]string{"create", "edge", "--client-id", "a\x01b"}, "not a valid client ID"},
 		{[]string{"create", "edge", "--client-id", " "}, "is empty"},
 		{[]string{"create", "edge", "--wait", "--timeout", "-5s"}, "--timeout is -5s"},
 		{[]string{"create", strings.Repeat("n", 254)}, "at most 253"},

@@ -24,12 +24,12 @@ func TestWhatAClusterWaitsFor(t *testing.T) {
 		"a person, though it is connected": {byAgent(connected, asked("new", 2*time.Hour, anotherKey, refused(ReasonIdentityConflict))), "Connected", "request request-new: IdentityConflict"},
 		"nothing, when others are refused": {byAgent(connected, asked("new", 2*time.Hour, refused("TokenNotForThisCluster"))), "Connected", ""},
 		"nothing, when others are denied":  {byAgent(connected, asked("new", 2*time.Hour, anotherKey, refused(ReasonDenied))), "Connected", ""},
-		"an image, though it is connected": {byAgent(connected, becomes(no(fleet.ClusterConditionAgentUpgraded, "ImagePull", "no such image", time.Hour))), "Connected", "its agent's upgrade: ImagePull"},
+		"an image, though it is connected": {byAgent(connected, becomes(no(fleet.ClusterConditionAgentUpgraded, "ImagePull", "no such image", time.Hour))), "Connected", "agent upgrade: ImagePull"},
 		"a token, when it is silent":       {byAgent(connected, silent, asked("new", 2*time.Hour, refused("TokenUnknown"))), "Silent", "request request-new: TokenUnknown"},
 		"its denial to be overruled":       {byAgent(placed, asked("new", time.Minute, refused(ReasonDenied))), "Registering", "request request-new: Denied"},
-		"its end of revocation":            {byAgent(connected, revoke, asked("old", time.Hour, refused(ReasonRevoked))), "Revoked", "spec.revoked of the Cluster to be taken off"},
+		"its end of revocation":            {byAgent(connected, revoke, asked("old", time.Hour, refused(ReasonRevoked))), "Revoked", "spec.revoked of the Cluster to be cleared"},
 		"a new request, readmitted":        {byAgent(connected, readmitted, asked("old", time.Hour, refused(ReasonRevoked))), "CredentialInvalid", "its agent has to register anew"},
-		"an answer":                        {nobody(asked("new", time.Minute)), StateRequested, "request request-new: the hub has not answered yet"},
+		"an answer":                        {nobody(asked("new", time.Minute)), StateRequested, "request request-new: the hub has not processed it yet"},
 		"its heartbeat, once it is granted": {byAgent(placed, asked("old", time.Minute, refused("TokenUnknown")), asked("new", time.Hour, granted)), "Registering",
 			"no agent has used a credential of this hub"},
 	} {
@@ -54,12 +54,12 @@ func TestTheTokenIsThatOfTheRequestThatTheAgentLivesBy(t *testing.T) {
 }
 
 func TestACredentialThatIsDeadIsNotInUse(t *testing.T) {
-	for reason, note := range map[string]string{ReasonRevoked: "TokenRequest, was in use, revoked", "Expired": "TokenRequest, was in use, good no longer"} {
+	for reason, note := range map[string]string{ReasonRevoked: "TokenRequest, was in use, revoked", "Expired": "TokenRequest, was in use, no longer valid"} {
 		e := Explain(byAgent(connected, becomes(no(fleet.ClusterConditionCredentialValid, reason, "dead", time.Hour))))
 		assert.Equal(t, registration.StateRefused, e.State)
 		assert.Equal(t, note, e.Expiries[0].Note)
 		assert.Equal(t, StepCredential, e.Steps[5].Step)
-		assert.Equal(t, "the agent had it and used it; it is good no longer", e.Steps[5].Detail)
+		assert.Equal(t, "used by the agent, but no longer valid", e.Steps[5].Detail)
 	}
 }
 

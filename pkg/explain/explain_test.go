@@ -181,7 +181,7 @@ func TestALeaseOfAnotherClusterSaysNothing(t *testing.T) {
 	f.Lease.Value.Annotations[names.ClusterAnnotation] = "edge-2"
 	e := Explain(f)
 	assert.Empty(t, e.Identity.Instance)
-	assert.Contains(t, e.Identity.Note, "another cluster's")
+	assert.Contains(t, e.Identity.Note, "belongs to another cluster")
 	assert.Contains(t, e.Steps[7].Detail, "last check-in")
 }
 
@@ -190,8 +190,8 @@ func TestAnotherKeyThanThePinnedIsShown(t *testing.T) {
 	holder := registration.Holder{Instance: "pod", Fingerprint: fingerprint(otherKey), Digest: "fedcba9876543210"}.String()
 	f.Lease.Value.Spec.HolderIdentity = &holder
 	e := Explain(f)
-	assert.Contains(t, e.Identity.Note, "another key")
-	assert.Contains(t, e.Identity.Note, "no request of this cluster has record of")
+	assert.Contains(t, e.Identity.Note, "key in the agent's heartbeats differs")
+	assert.Contains(t, e.Identity.Note, "not recorded in any ClusterRegistration")
 	assert.Equal(t, "request-used", strings.Fields(e.Steps[3].Detail)[0][:12])
 }
 
@@ -199,6 +199,6 @@ func TestAPinThatCannotBeReadIsTheNextThingToMend(t *testing.T) {
 	f := byAgent(connected, asked("new", 2*time.Hour, anotherKey, refused(ReasonIdentityConflict)))
 	f.Cluster.Annotations[names.IdentityAnnotation] = "{"
 	e := Explain(f)
-	assert.Contains(t, e.Next, "has to be restored")
+	assert.Contains(t, e.Next, "restore the Cluster's")
 	assert.Equal(t, []string{"fleet registration deny request-new -n fleet-default"}, e.Requests[0].Commands)
 }

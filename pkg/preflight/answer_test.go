@@ -21,14 +21,14 @@ func TestWhatIsNoAPIServer(t *testing.T) {
 		answer func(w http.ResponseWriter, r *http.Request)
 		says   string
 	}{
-		"a page":           {func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "<html>hello") }, "no version"},
-		"an endless page":  {func(w http.ResponseWriter, _ *http.Request) { _, _ = io.Copy(w, io.LimitReader(zeros{}, 100<<20)) }, "no version"},
+		"a page":           {func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "<html>hello") }, "invalid response"},
+		"an endless page":  {func(w http.ResponseWriter, _ *http.Request) { _, _ = io.Copy(w, io.LimitReader(zeros{}, 100<<20)) }, "invalid response"},
 		"nothing there":    {func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNotFound) }, "404"},
 		"an upset gateway": {func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }, "502"},
 		"too many":         {func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTooManyRequests) }, "429"},
 		"a redirect": {func(w http.ResponseWriter, r *http.Request) {
 			http.Redirect(w, r, "https://user:"+secretText+"@127.0.0.1:1/latest?token="+secretText, http.StatusFound)
-		}, "redirect (302) to https://127.0.0.1:1/latest, and none is followed"},
+		}, "redirect (302) to https://127.0.0.1:1/latest; redirects are not followed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			server := newAPI(t, ca.pair(t, young, "127.0.0.1"), func(a *api) {
@@ -69,11 +69,11 @@ func TestWhoDoesNotAnswerIsNotWaitedForLong(t *testing.T) {
 	for name, test := range map[string]struct {
 		url, check, says string
 	}{
-		"a black hole":           {"https://" + blackHole(t), CheckTLS, "then said nothing"},
+		"a black hole":           {"https://" + blackHole(t), CheckTLS, "connection but did not respond"},
 		"nobody":                 {"https://" + nobody, CheckConnect, "refused"},
-		"plain HTTP":             {"https://" + plain.Listener.Addr().String(), CheckTLS, "does not speak TLS"},
-		"TLS and then silence":   {newAPI(t, ca.pair(t, young, "127.0.0.1"), func(a *api) { a.before = silent }).URL, CheckAnswer, "gave no answer"},
-		"an answer in drops":     {newAPI(t, ca.pair(t, young, "127.0.0.1"), func(a *api) { a.before = dripping }).URL, CheckAnswer, "gave no answer"},
+		"plain HTTP":             {"https://" + plain.Listener.Addr().String(), CheckTLS, "does not use TLS"},
+		"TLS and then silence":   {newAPI(t, ca.pair(t, young, "127.0.0.1"), func(a *api) { a.before = silent }).URL, CheckAnswer, "handshake but did not respond"},
+		"an answer in drops":     {newAPI(t, ca.pair(t, young, "127.0.0.1"), func(a *api) { a.before = dripping }).URL, CheckAnswer, "handshake but did not respond"},
 		"a name that is unknown": {"https://nowhere.invalid", CheckDNS, "cannot be resolved"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -53,13 +53,13 @@ func TestWhatAServerSaysOfACredential(t *testing.T) {
 	}{
 		"401":                  {func(a *api) { a.token = "another" }, nil, Failed, "refuses the token (401)"},
 		"401 and no token":     {func(a *api) { a.token = "another" }, func(_ *cluster, u *user) { u.Token = "" }, Failed, "there is none"},
-		"anonymous":            {func(a *api) { a.user = "system:anonymous" }, nil, Failed, "token does not arrive"},
+		"anonymous":            {func(a *api) { a.user = "system:anonymous" }, nil, Failed, "token did not reach"},
 		"anonymous, no token":  {func(a *api) { a.user = "system:anonymous" }, func(_ *cluster, u *user) { u.Token = "" }, Failed, "no credential"},
 		"a password":           {func(a *api) { a.token = "another" }, func(_ *cluster, u *user) { u.Token, u.Username, u.Password = "", "jane", secretText }, Failed, "user name and password"},
 		"an old server":        {without("/selfsubjectreviews", http.StatusNotFound), nil, Skipped, "too old"},
-		"forbidden to ask":     {without("/selfsubjectreviews", http.StatusForbidden), nil, Warning, "does not let it ask"},
-		"a server in trouble":  {without("/selfsubjectreviews", http.StatusInternalServerError), nil, Failed, "did not say"},
-		"a server that echoes": {echoes, nil, Failed, "did not say"},
+		"forbidden to ask":     {without("/selfsubjectreviews", http.StatusForbidden), nil, Warning, "forbids SelfSubjectReview"},
+		"a server in trouble":  {without("/selfsubjectreviews", http.StatusInternalServerError), nil, Failed, "cannot determine"},
+		"a server that echoes": {echoes, nil, Failed, "cannot determine"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			server := newAPI(t, ca.pair(t, young, "127.0.0.1"), test.change)

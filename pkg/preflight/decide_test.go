@@ -85,7 +85,7 @@ func TestTheHubsAddressForAgents(t *testing.T) {
 		want Result
 		says string
 	}{
-		"nobody was asked":                    {Input{}, hubSettings{}, Skipped, "--kubeconfig of the hub"},
+		"nobody was asked":                    {Input{}, hubSettings{}, Skipped, "hub's --kubeconfig"},
 		"nor does the Secret say":             {Input{FromSecret: true}, hubSettings{}, Skipped, "has no key apiServerURL"},
 		"the Secret says":                     {Input{FromSecret: true, ServerURL: "https://hub"}, hubSettings{}, OK, "https://hub, from the kubeconfig Secret"},
 		"the Secret says what is no address":  {Input{FromSecret: true, ServerURL: "hub"}, hubSettings{}, Failed, "https URL"},
@@ -93,7 +93,7 @@ func TestTheHubsAddressForAgents(t *testing.T) {
 		"the hub knows":                       {Input{}, known("https://hub", ca, "strict"), OK, "needs no key apiServerURL"},
 		"the hub does not know":               {Input{}, known("", nil, "system-store"), Failed, "key apiServerURL of the kubeconfig Secret is required"},
 		"the hub does not, the Secret does":   {Input{FromSecret: true, ServerURL: "https://hub"}, known("", nil, "system-store"), OK, "from the kubeconfig Secret"},
-		"strict without a CA":                 {Input{}, known("https://hub", nil, "strict"), Failed, "no apiServerCA is given"},
+		"strict without a CA":                 {Input{}, known("https://hub", nil, "strict"), Failed, "apiServerCA is not set"},
 		"strict with the Secret's CA":         {Input{FromSecret: true, ServerCA: ca}, known("https://hub", nil, "strict"), OK, ""},
 		"an unknown mode":                     {Input{}, known("https://hub", nil, "lenient"), Failed, `"lenient"`},
 		"the hub has an address that is none": {Input{}, known("http://hub", nil, "system-store"), Failed, "from the hub's configuration"},
@@ -122,9 +122,9 @@ func TestTheHubIsAskedForItsSettings(t *testing.T) {
 	}{
 		"a hub with an address":          {configMap(`{"apiServerURL":"https://hub.example.com","agentTLSMode":"system-store"}`), map[string]Result{}, "https://hub.example.com"},
 		"a hub without an address":       {configMap(`{"agentTLSMode":"strict"}`), map[string]Result{CheckHubAddress: Failed}, "required"},
-		"what is no hub":                 {func(*api) {}, map[string]Result{CheckHubAddress: Failed}, "no hub"},
+		"what is no hub":                 {func(*api) {}, map[string]Result{CheckHubAddress: Failed}, "not a hub"},
 		"who may not read it":            {without("/configmaps/fleet-controller", http.StatusForbidden), map[string]Result{CheckHubAddress: Failed}, "could not be read"},
-		"a configuration that is broken": {configMap("{"), map[string]Result{CheckHubAddress: Failed}, "cannot be read"},
+		"a configuration that is broken": {configMap("{"), map[string]Result{CheckHubAddress: Failed}, "invalid ownership annotation"},
 	} {
 		t.Run(title, func(t *testing.T) {
 			hub := newAPI(t, ca.pair(t, young, "127.0.0.1"), test.hub)
@@ -150,21 +150,21 @@ func TestWhoseAgentItIs(t *testing.T) {
 		want  Result
 		says  string
 	}{
-		"none":                     {nil, nil, thisHub{}, OK, "none"},
-		"may not look":             {nil, forbidden, thisHub{}, Skipped, "may not look"},
-		"no answer":                {nil, errNoAnswer, thisHub{}, Warning, "no answer in time"},
+		"none":                     {nil, nil, thisHub{}, OK, "no existing agent"},
+		"may not look":             {nil, forbidden, thisHub{}, Skipped, "no permission to check"},
+		"no answer":                {nil, errNoAnswer, thisHub{}, Warning, "timed out"},
 		"one, of a hub unknown":    {[]resident{ours}, nil, thisHub{}, Warning, "namespace a"},
 		"one, of another hub":      {[]resident{theirs}, nil, thisHub{address: "https://hub"}, Warning, "namespace b"},
-		"ours":                     {[]resident{ours}, nil, thisHub{address: "https://HUB:443"}, OK, "this hub's"},
+		"ours":                     {[]resident{ours}, nil, thisHub{address: "https://HUB:443"}, OK, "belongs to this hub"},
 		"ours, as a Cluster":       {[]resident{oursAs}, nil, thisHub{address: "https://hub"}, Warning, "is already Cluster ws/edge of this hub"},
 		"ours and another's":       {[]resident{ours, theirs}, nil, thisHub{address: "https://hub"}, Warning, "reports to https://other as x/y"},
-		"one that is told to join": {[]resident{{namespace: "a", reportsTo: "https://other", joins: "https://hub"}}, nil, thisHub{address: "https://hub"}, OK, "is to join https://hub"},
+		"one that is told to join": {[]resident{{namespace: "a", reportsTo: "https://other", joins: "https://hub"}}, nil, thisHub{address: "https://hub"}, OK, "configured to join https://hub"},
 		"marked as ours":           {[]resident{{namespace: "a", marked: true, mark: mark}}, nil, thisHub{address: "https://moved", uid: "hub-uid"}, Warning, "is already Cluster ws/edge of this hub"},
 		"marked as one that is gone": {[]resident{{namespace: "a", marked: true, mark: mark}}, nil,
-			thisHub{uid: "hub-uid", gone: map[string]bool{"ws/edge": true}}, OK, "joins anew"},
+			thisHub{uid: "hub-uid", gone: map[string]bool{"ws/edge": true}}, OK, "will register again"},
 		"marked as another's":   {[]resident{{namespace: "a", runs: true, reportsTo: "https://hub", marked: true, mark: mark}}, nil, thisHub{address: "https://hub", uid: "my-uid"}, Warning, "hub-uid"},
-		"marked and unreadable": {[]resident{{namespace: "a", marked: true}}, nil, thisHub{uid: "my-uid"}, Warning, "cannot be read"},
-		"secrets out of reach":  {[]resident{{namespace: "a", runs: true, unread: true, by: "a hub"}}, nil, thisHub{address: "https://hub"}, Warning, "may not be read"},
+		"marked and unreadable": {[]resident{{namespace: "a", marked: true}}, nil, thisHub{uid: "my-uid"}, Warning, "invalid ownership annotation"},
+		"secrets out of reach":  {[]resident{{namespace: "a", runs: true, unread: true, by: "a hub"}}, nil, thisHub{address: "https://hub"}, Warning, "no permission to read"},
 	} {
 		f := decideAgents(test.found, test.err, test.hub, joiner{uid: "edge-uid"})
 		assert.Equal(t, test.want, f.result, "%s: %+v", title, f)
@@ -175,7 +175,7 @@ func TestWhoseAgentItIs(t *testing.T) {
 // What cannot be told without the hub is not called another's.
 func TestAnAgentOfAnUnknownHubLeadsToTheQuestionWhoseItIs(t *testing.T) {
 	agent := []resident{{namespace: "a", runs: true, reportsTo: "https://hub", as: "ws/edge"}}
-	assert.Contains(t, decideAgents(agent, nil, thisHub{}, joiner{}).remedy, "--kubeconfig of the hub")
+	assert.Contains(t, decideAgents(agent, nil, thisHub{}, joiner{}).remedy, "hub's --kubeconfig")
 	assert.Contains(t, decideAgents(agent, nil, thisHub{address: "https://other"}, joiner{}).remedy, "Move a cluster to another hub")
 	assert.Equal(t, OK, decideAgents(agent, nil, thisHub{address: "https://hub"}, joiner{chart: true}).result, "a chart is given a new token")
 }

@@ -41,16 +41,16 @@ func TestInputIsRecognisedByItsContent(t *testing.T) {
 		"an agent's bootstrap Secret":      {string(secretOf(t, map[string]string{"token": "x", "apiServerURL": "https://h"})), KindValues, ""},
 		"a Secret in plain text":           {"kind: Secret\nstringData: {value: x}", KindKubeconfig, ""},
 		"nothing":                          {" \n", "", "empty"},
-		"what is no YAML":                  {"{" + secretText, "", "no YAML"},
-		"a list":                           {"- a", "", "no YAML or JSON mapping"},
-		"a word":                           {secretText, "", "no YAML or JSON mapping"},
-		"null":                             {"null", "", "no YAML or JSON mapping"},
+		"what is no YAML":                  {"{" + secretText, "", "not a YAML"},
+		"a list":                           {"- a", "", "not a YAML or JSON mapping"},
+		"a word":                           {secretText, "", "not a YAML or JSON mapping"},
+		"null":                             {"null", "", "not a YAML or JSON mapping"},
 		"something else":                   {"kind: ConfigMap\ndata: {a: b}", "", "none of the keys"},
 		"both":                             {config + "\ntoken: x", "", "of a kubeconfig and of a token"},
 		"a Secret of something else":       {string(secretOf(t, map[string]string{"a": "b"})), "", "neither key"},
 		"a Secret with both":               {string(secretOf(t, map[string]string{"value": config, "values": document})), "", "both keys"},
-		"a Secret that was edited by hand": {"kind: Secret\ndata: {value: '*'}", "", "no base64"},
-		"what is too large":                {strings.Repeat("a", MaxInput+1), "", "more than"},
+		"a Secret that was edited by hand": {"kind: Secret\ndata: {value: '*'}", "", "not valid base64"},
+		"what is too large":                {strings.Repeat("a", MaxInput+1), "", "exceeds the limit"},
 	} {
 		t.Run(title, func(t *testing.T) {
 			in, err := Recognize([]byte(test.text))

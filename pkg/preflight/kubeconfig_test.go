@@ -51,7 +51,7 @@ func TestAWrongCAShowsWhatIsServed(t *testing.T) {
 	assert.Equal(t, Failed, c.Result)
 	assert.Contains(t, c.Found, `issuer "CN=right"`)
 	assert.Contains(t, c.Found, fingerprint(parsed(t, encode("CERTIFICATE", pair.Certificate[0]))))
-	assert.Contains(t, c.Found, "strict trusts alone")
+	assert.Contains(t, c.Found, "configured CA (agentTLSMode strict)")
 	assert.Contains(t, c.Remedy, "certificate-authority-data")
 	for _, later := range []string{CheckAnswer, CheckClock, CheckAuthentication, CheckVersion, CheckPermissions, CheckAgent} {
 		assert.Equal(t, Skipped, check(t, report, later).Result)
@@ -68,7 +68,7 @@ func TestAWrongNameShowsTheNamesOfTheCertificate(t *testing.T) {
 
 	c := check(t, report, CheckTLS)
 	assert.Equal(t, Failed, c.Result)
-	assert.Contains(t, c.Found, "not for 127.0.0.1")
+	assert.Contains(t, c.Found, "not valid for 127.0.0.1")
 	assert.Contains(t, c.Found, "api.example.test, 10.1.2.3")
 	assert.Contains(t, c.Remedy, "cluster.server")
 
@@ -82,8 +82,8 @@ func TestEverythingThatIsWrongWithACertificateIsSaidAtOnce(t *testing.T) {
 
 	c := check(t, look(t, kubeconfig(t, server.URL, other.pem), Options{}), CheckTLS)
 
-	assert.Contains(t, c.Found, "ended at")
-	assert.Contains(t, c.Found, "not for 127.0.0.1")
+	assert.Contains(t, c.Found, "expired at")
+	assert.Contains(t, c.Found, "not valid for 127.0.0.1")
 	assert.Contains(t, c.Found, "not trusted")
 }
 
@@ -94,14 +94,14 @@ func TestTimesOfCertificates(t *testing.T) {
 		says               string
 	}{
 		"all young":                    {young, young, young, map[string]Result{}, ""},
-		"the server's has ended":       {young, ended, young, map[string]Result{CheckTLS: Failed}, "ended at"},
-		"the server's is to come":      {young, toCome, young, map[string]Result{CheckTLS: Failed}, "begins at"},
-		"the server's ends soon":       {young, old, young, map[string]Result{CheckTLS: Warning}, "ends in"},
+		"the server's has ended":       {young, ended, young, map[string]Result{CheckTLS: Failed}, "expired at"},
+		"the server's is to come":      {young, toCome, young, map[string]Result{CheckTLS: Failed}, "not valid before"},
+		"the server's ends soon":       {young, old, young, map[string]Result{CheckTLS: Warning}, "expires in"},
 		"the CA ends soon":             {old, young, young, map[string]Result{CheckCA: Warning}, "left"},
-		"the CA has ended":             {ended, young, young, map[string]Result{CheckCA: Failed}, "has ended"},
-		"the client's has ended":       {young, young, ended, map[string]Result{CheckClientCertificate: Failed}, "has ended"},
+		"the CA has ended":             {ended, young, young, map[string]Result{CheckCA: Failed}, "(expired)"},
+		"the client's has ended":       {young, young, ended, map[string]Result{CheckClientCertificate: Failed}, "(expired)"},
 		"the client's ends soon":       {young, young, old, map[string]Result{CheckClientCertificate: Warning}, "left"},
-		"the client's is yet to begin": {young, young, toCome, map[string]Result{CheckClientCertificate: Failed}, "begins at"},
+		"the client's is yet to begin": {young, young, toCome, map[string]Result{CheckClientCertificate: Failed}, "not valid before"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			ca := newAuthority(t, "ca", test.ca)

@@ -32,12 +32,12 @@ func TestAProxyOfAKubeconfig(t *testing.T) {
 		"plain":                       {credentials(newProxy(t, target, nil).URL), "", OK, "proxy-url of the kubeconfig"},
 		"TLS, its CA given":           {newProxy(t, target, &pair).URL, string(proxyCA.pem), OK, "https://"},
 		"TLS, its CA not given":       {newProxy(t, target, &pair).URL, "", Failed, fingerprint(parsed(t, encode("CERTIFICATE", pair.Certificate[0])))},
-		"TLS asked of a plain one":    {strings.Replace(newProxy(t, target, nil).URL, "http:", "https:", 1), "", Failed, "does not speak TLS"},
+		"TLS asked of a plain one":    {strings.Replace(newProxy(t, target, nil).URL, "http:", "https:", 1), "", Failed, "does not use TLS"},
 		"one that wants a password":   {newProxy(t, target, nil, refusing(http.StatusProxyAuthRequired)).URL, "", Failed, "407"},
 		"one that refuses":            {credentials(newProxy(t, target, nil, refusing(http.StatusForbidden)).URL), "", Failed, "refuses the connection (403"},
 		"one that cannot get through": {newProxy(t, "127.0.0.1:1", nil).URL, "", Failed, "502"},
-		"one that is silent":          {"http://" + blackHole(t), "", Failed, "then said nothing"},
-		"one that is not there":       {"http://127.0.0.1:1", "", Failed, "no connection"},
+		"one that is silent":          {"http://" + blackHole(t), "", Failed, "connection but did not respond"},
+		"one that is not there":       {"http://127.0.0.1:1", "", Failed, "cannot connect"},
 		"one with an unknown name":    {"http://proxy.invalid:3128", "", Failed, "cannot be resolved"},
 	} {
 		t.Run(title, func(t *testing.T) {
@@ -55,7 +55,7 @@ func TestAProxyOfAKubeconfig(t *testing.T) {
 			assert.Contains(t, c.Found, test.says)
 			if test.want == OK {
 				assert.Empty(t, results(report))
-				assert.Contains(t, check(t, report, CheckDNS).Found, "the proxy looks the name up")
+				assert.Contains(t, check(t, report, CheckDNS).Found, "the proxy resolves the name")
 				return
 			}
 			assert.Contains(t, check(t, report, CheckTLS).Found, "because check proxy failed")
@@ -91,18 +91,18 @@ func TestTheProxyOfTheValuesIsThatOfTheAgent(t *testing.T) {
 		want    Result
 		says    string
 	}{
-		"none":                        {server.URL, nil, nil, OK, "the values name none"},
+		"none":                        {server.URL, nil, nil, OK, "the values set no proxy"},
 		"proxy":                       {"https://" + name, map[string]any{"proxy": plain.URL}, plain, OK, "value proxy"},
 		"an https one with its CA":    {"https://" + name, map[string]any{"proxy": secure.URL, "proxyCACert": string(proxyCA.pem)}, secure, OK, "value proxy"},
 		"an https one without its CA": {"https://" + name, map[string]any{"proxy": secure.URL}, nil, Failed, "its own certificate is not trusted"},
 		"extraEnv":                    {"https://" + name, map[string]any{"proxy": "http://127.0.0.1:1", "extraEnv": []any{env("HTTPS_PROXY", plain.URL)}}, plain, OK, "extraEnv HTTPS_PROXY"},
 		"extraEnv with the CA":        {"https://" + name, map[string]any{"proxy": secure.URL, "extraEnv": []any{env(clientconfig.EnvProxyCA, string(proxyCA.pem))}}, secure, OK, "value proxy"},
 		"without a scheme":            {"https://" + name, map[string]any{"proxy": strings.TrimPrefix(plain.URL, "http://")}, plain, OK, "value proxy"},
-		"noProxy":                     {server.URL, map[string]any{"proxy": "http://127.0.0.1:1"}, nil, OK, "keeps the hub's address from it"},
-		"what is none":                {"https://" + name, map[string]any{"proxy": "ftp://" + secretText + ":" + secretText + "@h"}, nil, Failed, "no URL of a proxy"},
+		"noProxy":                     {server.URL, map[string]any{"proxy": "http://127.0.0.1:1"}, nil, OK, "the hub's address matches noProxy"},
+		"what is none":                {"https://" + name, map[string]any{"proxy": "ftp://" + secretText + ":" + secretText + "@h"}, nil, Failed, "not a valid proxy URL"},
 		"from a Secret": {server.URL, map[string]any{"extraEnv": []any{map[string]any{
 			"name": "HTTPS_PROXY", "valueFrom": map[string]any{"secretKeyRef": map[string]any{"name": "s", "key": "k"}},
-		}}}, nil, Warning, "lies in another object"},
+		}}}, nil, Warning, "is stored in another object"},
 	} {
 		t.Run(title, func(t *testing.T) {
 			before := int32(0)

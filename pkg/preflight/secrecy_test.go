@@ -54,7 +54,7 @@ func TestANameThatIsAskedForInPlaceOfTheHostIsTheOneThatIsMissing(t *testing.T) 
 	ca := newAuthority(t, "ca", young)
 	server := newAPI(t, ca.pair(t, young, "127.0.0.1"))
 	document := kubeconfig(t, server.URL, ca.pem, func(c *cluster, _ *user) { c.TLSServerName = "other.example.test" })
-	assert.Contains(t, check(t, look(t, document, Options{}), CheckTLS).Found, "not for other.example.test")
+	assert.Contains(t, check(t, look(t, document, Options{}), CheckTLS).Found, "not valid for other.example.test")
 }
 
 func TestAStepOfWhichNothingIsHeardEnds(t *testing.T) {

@@ -78,17 +78,17 @@ func TestWhatCanBeWrongWithValues(t *testing.T) {
 		"a plain address":        {values(t, "http://hub", ca.pem, good, nil), CheckInput, Failed, "https"},
 		"no token":               {values(t, server.URL, ca.pem, "", nil), CheckInput, Failed, `"token" is empty`},
 		"the token is elsewhere": {values(t, server.URL, ca.pem, "", map[string]any{"existingSecret": "fleet-agent-bootstrap"}), CheckInput, Failed, "existingSecret"},
-		"a proxy that is a list": {values(t, server.URL, ca.pem, good, map[string]any{"proxy": []any{secretText}}), CheckInput, Failed, "another type"},
+		"a proxy that is a list": {values(t, server.URL, ca.pem, good, map[string]any{"proxy": []any{secretText}}), CheckInput, Failed, "wrong type"},
 		"an unknown mode":        {values(t, server.URL, ca.pem, good, map[string]any{"agentTLSMode": "lenient"}), CheckInput, Failed, `"lenient"`},
 		"a CA that is none":      {values(t, server.URL, []byte("nonsense"), good, nil), CheckCA, Failed, "no certificate"},
-		"strict without a CA":    {values(t, server.URL, nil, good, map[string]any{"agentTLSMode": "strict"}), CheckCA, Failed, "none is given"},
+		"strict without a CA":    {values(t, server.URL, nil, good, map[string]any{"agentTLSMode": "strict"}), CheckCA, Failed, "none is set"},
 		"another CA":             {values(t, server.URL, other.pem, good, nil), CheckTLS, Failed, "not trusted"},
-		"no CA":                  {values(t, server.URL, nil, good, nil), CheckTLS, Failed, "the system's roots"},
-		"a token that is over":   {values(t, over.URL, ca.pem, importToken(ended), nil), CheckToken, Failed, "it ended at"},
+		"no CA":                  {values(t, server.URL, nil, good, nil), CheckTLS, Failed, "the system roots"},
+		"a token that is over":   {values(t, over.URL, ca.pem, importToken(ended), nil), CheckToken, Failed, "it expired at"},
 		"a refused token":        {values(t, over.URL, ca.pem, good, nil), CheckAuthentication, Failed, "401"},
-		"a token that is opaque": {values(t, server.URL, ca.pem, secretText, nil), CheckToken, OK, "no JWT"},
-		"no hub":                 {values(t, noHub.URL, ca.pem, good, nil), CheckHub, Failed, "no hub"},
-		"no right":               {values(t, mayNot.URL, ca.pem, good, nil), CheckPermissions, Failed, "may not ask for a registration in workspace fleet-default"},
+		"a token that is opaque": {values(t, server.URL, ca.pem, secretText, nil), CheckToken, OK, "not a JWT"},
+		"no hub":                 {values(t, noHub.URL, ca.pem, good, nil), CheckHub, Failed, "not a hub"},
+		"no right":               {values(t, mayNot.URL, ca.pem, good, nil), CheckPermissions, Failed, "cannot request registration in workspace fleet-default"},
 		"half the rights":        {values(t, halfWay.URL, ca.pem, good, nil), CheckPermissions, Warning, "register on clusterregistrationtokens"},
 	} {
 		t.Run(title, func(t *testing.T) {
@@ -145,7 +145,7 @@ func TestTheClusterThatIsToJoinIsLookedAtToo(t *testing.T) {
 		"one that is going": {func(a *api) { a.objects[place] = namespace(&now) }, map[string]Result{CheckClusterNamespace: Failed}, CheckClusterNamespace, "being deleted"},
 		"an old cluster":    {func(a *api) { a.version = `{"major":"1","minor":"29+","gitVersion":"v1.29.3-eks"}` }, map[string]Result{CheckClusterVersion: Failed}, CheckClusterVersion, "v1.29.3-eks"},
 		"another's agent":   {agent("https://other.example.com"), map[string]Result{CheckClusterAgent: Warning}, CheckClusterAgent, "reports to https://other.example.com as ws/edge"},
-		"our agent":         {agent(hub.URL + "/"), map[string]Result{}, CheckClusterAgent, "this hub's"},
+		"our agent":         {agent(hub.URL + "/"), map[string]Result{}, CheckClusterAgent, "belongs to this hub"},
 		"what an import left": {func(a *api) {
 			a.objects["/apis/networking.k8s.io/v1/namespaces/"+agentNamespace+"/networkpolicies/default-allow-all"] = allowAll(nil)
 		}, map[string]Result{CheckClusterObjects: Failed}, CheckClusterObjects, "NetworkPolicy default-allow-all"},
@@ -153,7 +153,7 @@ func TestTheClusterThatIsToJoinIsLookedAtToo(t *testing.T) {
 			a.objects["/apis/networking.k8s.io/v1/namespaces/"+agentNamespace+"/networkpolicies/default-allow-all"] = allowAll(map[string]string{
 				"meta.helm.sh/release-name": "fleet-agent", "meta.helm.sh/release-namespace": agentNamespace,
 			})
-		}, map[string]Result{}, CheckClusterObjects, "nothing is in the way"},
+		}, map[string]Result{}, CheckClusterObjects, "no objects conflict"},
 		"no rights": {func(a *api) { a.may = func(authorizationv1.SelfSubjectAccessReviewSpec) bool { return false } },
 			map[string]Result{CheckClusterPermissions: Failed}, CheckClusterPermissions, "create on namespaces"},
 		"no account": {func(a *api) { a.token = "another" }, map[string]Result{CheckClusterAuthentication: Failed}, CheckClusterAuthentication, "401"},

@@ -24,14 +24,14 @@ func TestCallsThatCannotWorkExitWith2(t *testing.T) {
 	for _, test := range []struct{ args, says string }{
 		{"extra", `"extra" is not expected`},
 		{"--frobnicate", "flag provided but not defined"},
-		{"--keep --down", "either --keep or --down"},
+		{"--keep --down", "--keep and --down are mutually exclusive"},
 		{"--version", "flag needs an argument"},
 		{"--metrics", "flag needs an argument"},
 		{"--metrics 127.0.0.1:8080", "--metrics needs --keep"},
 		{"--keep --metrics 8080", "such as 127.0.0.1:8080"},
 		{"--keep --metrics 127.0.0.1:0", "such as 127.0.0.1:8080"},
-		{"--keep --metrics 0.0.0.0:8080", "an address of the loopback"},
-		{"--keep --metrics hub.example.com:8080", "an address of the loopback"},
+		{"--keep --metrics 0.0.0.0:8080", "expected a loopback address"},
+		{"--keep --metrics hub.example.com:8080", "expected a loopback address"},
 	} {
 		var out strings.Builder
 		require.Equal(t, 2, start(t.Context(), strings.Fields(test.args), &out), test.args)

@@ -29,7 +29,7 @@ func TestNodesAreCountedBeforeAnythingIsMade(t *testing.T) {
 	requireRefused(t, `--nodes="many": not a number of nodes`, "up", "--nodes=many", "hub")
 	requireRefused(t, "not a number of nodes from 1 to", "up", "--nodes=0", "hub")
 	requireRefused(t, "not a number of nodes from 1 to", "up", "--nodes=1000", "hub")
-	requireRefused(t, "only one of them", "up", "--nodes", "--processes", "hub")
+	requireRefused(t, "mutually exclusive", "up", "--nodes", "--processes", "hub")
 	requireRefused(t, "at least one name", "up", "--nodes")
 	requireRefused(t, "load needs", "load", "hub")
 }
@@ -94,7 +94,7 @@ func TestStatusSaysWhoStartedAndDownLeavesDemosAlone(t *testing.T) {
 
 	out, err = run(t, "--state-dir", stateDir, "down")
 	require.NoError(t, err)
-	require.Equal(t, "edge: ended and removed\ndemo-hub: runs on, it belongs to a demo; one that was kept is ended by scripts/demo --down\n", out)
+	require.Equal(t, "edge: stopped and removed\ndemo-hub: left running because it belongs to a demo; stop it with scripts/demo --down\n", out)
 	require.DirExists(t, filepath.Join(stateDir, "demo-hub"))
 }
 

@@ -114,10 +114,10 @@ func TestARequestThatIsFarTooLargeIsNotStored(t *testing.T) {
 		"spec.clientID":      func(r *fleet.ClusterRegistration) { r.Spec.ClientID = strings.Repeat("c", 1025) },
 		"spec.clientRandom":  func(r *fleet.ClusterRegistration) { r.Spec.ClientRandom = strings.Repeat("r", 513) },
 		"spec.clusterLabels": func(r *fleet.ClusterRegistration) { r.Spec.ClusterLabels = many },
-		"a value 252": func(r *fleet.ClusterRegistration) {
+		"values at most 252": func(r *fleet.ClusterRegistration) {
 			r.Spec.ClusterLabels = map[string]string{"env": strings.Repeat("x", 253)}
 		},
-		"a key may have 1268": func(r *fleet.ClusterRegistration) {
+		"keys must be at most 1268": func(r *fleet.ClusterRegistration) {
 			r.Spec.ClusterLabels = map[string]string{strings.Repeat("x", 1269): ""}
 		},
 		"spec.identity.publicKey":  identity(fleet.RegistrationIdentity{PublicKey: strings.Repeat("k", 257)}),

@@ -38,7 +38,7 @@ func TestBadFieldsOfARegistrationTokenAreRefusedByTheAPI(t *testing.T) {
 		"an empty TTL":                {map[string]any{"ttl": ""}, []string{"spec.ttl"}},
 		"no uses":                     {map[string]any{"maxUses": int64(0)}, []string{"spec.maxUses"}},
 		"uses that are a word":        {map[string]any{"maxUses": "many"}, []string{"spec.maxUses"}},
-		"a cluster name that is none": {map[string]any{"clusterName": "Not A Name"}, []string{"spec.clusterName", "a name that a Cluster can have"}},
+		"a cluster name that is none": {map[string]any{"clusterName": "Not A Name"}, []string{"spec.clusterName", "a valid Cluster name"}},
 		"a cluster name with a slash": {map[string]any{"clusterName": "../other"}, []string{"spec.clusterName"}},
 		"a cluster name that is long": {map[string]any{"clusterName": strings.Repeat("c", 254)}, []string{"spec.clusterName"}},
 		"client IDs that are one":     {map[string]any{"clientIDs": "a"}, []string{"spec.clientIDs"}},

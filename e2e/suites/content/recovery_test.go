@@ -25,7 +25,7 @@ func TestABundleThatExhaustsTheAgentIsQuarantined(t *testing.T) {
 	e.apply(t, newBundle("oversized", chart(2*addressSpace)))
 	e.apply(t, newBundle("neighbour", chart(1)))
 	e.awaitMessage(t, "oversized", "the agent crashed or ran out of memory")
-	assert.Contains(t, e.explain(t, "oversized"), "the end of its quarantine")
+	assert.Contains(t, e.explain(t, "oversized"), "its quarantine to expire")
 
 	processes := len(e.Processes())
 	e.apply(t, newBundle("neighbour", chart(2)))

@@ -50,7 +50,7 @@ func tokenAndValues(t *testing.T, b *bed) (values string) {
 
 	// The context's namespace is no workspace before something of the hub is in it.
 	made := b.succeeds(t, "token", "create", "edge", "-n", workspace, "--ttl", "1h", "--cluster-name", cluster, "--wait")
-	assert.Contains(t, made, "Made token verbs/edge for cluster edge-1; it ends 20")
+	assert.Contains(t, made, "Created token verbs/edge for cluster edge-1; it expires 20")
 	explained := b.succeeds(t, "cluster", "explain", cluster)
 	assert.Contains(t, explained, "verbs/edge-1 has no Cluster yet: Requested")
 	values = b.succeeds(t, "token", "values", "edge")
@@ -106,7 +106,7 @@ func seenByPrograms(t *testing.T, b *bed, e explain.Explanation) {
 
 	got := b.fleet(t, "registration", "approve", requests.Items[0].Name)
 	assert.Equal(t, 1, got.code)
-	assert.Contains(t, got.errOut, "granted already, for cluster edge-1")
+	assert.Contains(t, got.errOut, "already granted for cluster edge-1")
 }
 
 // seenByAnOnlooker is somebody whom the hub's authorizer lets see the Cluster and nothing else.
@@ -122,7 +122,7 @@ func seenByAnOnlooker(t *testing.T, b *bed) {
 	assert.Len(t, e.Unknown, 4, "requests, heartbeat, the hub's CA, events: %v", e.Unknown)
 	got := b.fleetAs(t, kubeconfig, "token", "create", "mine", "-n", workspace)
 	assert.Equal(t, 1, got.code)
-	assert.Contains(t, got.errOut, "making ClusterRegistrationToken verbs/mine")
+	assert.Contains(t, got.errOut, "creating ClusterRegistrationToken verbs/mine")
 }
 
 // claimed waits until somebody else claims the cluster, whose agent is not touched.
@@ -142,7 +142,7 @@ func claimed(t *testing.T, b *bed) (claim explain.Request) {
 	assert.Contains(t, b.succeeds(t, "cluster", "explain", cluster), "$ "+claim.Commands[0])
 	pending := b.fleet(t, "registration", "list", "--pending")
 	assert.Contains(t, pending.out, claim.Name)
-	assert.Contains(t, pending.errOut, "Waiting for a person's decision: 1.")
+	assert.Contains(t, pending.errOut, "Waiting for approval: 1.")
 	return claim
 }
 
@@ -199,5 +199,5 @@ func tokenEnds(t *testing.T, b *bed) {
 	t.Helper()
 	assert.Contains(t, b.succeeds(t, "token", "delete", "edge"), "Deleted token verbs/edge.")
 	e := connectedBy(t, b, "agent-two-pod")
-	assert.Contains(t, e.Steps[1].Detail, "has ended; nobody needs it any more")
+	assert.Contains(t, e.Steps[1].Detail, "has expired and is no longer needed")
 }

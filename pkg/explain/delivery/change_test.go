@@ -96,7 +96,7 @@ func TestRemovalsAreTold(t *testing.T) {
 
 	facts.Bundle = facts.Bundle.DeepCopy()
 	facts.Bundle.Spec.Targets = append(facts.Bundle.Spec.Targets, fleet.BundleTarget{ClusterGroup: "gone"})
-	assert.Contains(t, changeAt(t, At(facts).Changes(), "one").Reason, "if there is a ClusterGroup ws/gone after all")
+	assert.Contains(t, changeAt(t, At(facts).Changes(), "one").Reason, "if ClusterGroup ws/gone does exist")
 
 	facts.Bundle.Spec.ValuesHash = "0"
 	assert.Equal(t, map[string]Action{"one": Keep, "two": Keep, "three": Keep}, actions(At(facts).Changes()), "a bundle that cannot be read removes nothing")
@@ -132,7 +132,7 @@ func TestAClusterWithoutAPlaceWaits(t *testing.T) {
 	assert.Equal(t, Create, found["new"])
 	assert.Equal(t, Wait, found["homeless"])
 	assert.Equal(t, Wait, found["thief"])
-	assert.Contains(t, changeAt(t, changes, "thief").Reason, "is not the cluster's")
+	assert.Contains(t, changeAt(t, changes, "thief").Reason, "does not belong to it")
 }
 
 func TestAnotherBundleOfTheNameIsInTheWay(t *testing.T) {

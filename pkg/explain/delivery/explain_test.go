@@ -17,8 +17,8 @@ func TestExplainTellsOfEachClusterWhatItWaitsFor(t *testing.T) {
 		state, step, says string
 	}{
 		"ready":    {func(*Facts, *fleet.BundleDeployment) {}, "Ready", StepApplied, ""},
-		"not made": {func(f *Facts, _ *fleet.BundleDeployment) { f.Deployments = nil }, "Pending", StepNone, "the hub, which"},
-		"late":     {func(_ *Facts, bd *fleet.BundleDeployment) { bd.Status.AppliedDeploymentID = "" }, "WaitApplied", StepReleased, "its agent, which takes"},
+		"not made": {func(f *Facts, _ *fleet.BundleDeployment) { f.Deployments = nil }, "Pending", StepNone, "the hub to reconcile"},
+		"late":     {func(_ *Facts, bd *fleet.BundleDeployment) { bd.Status.AppliedDeploymentID = "" }, "WaitApplied", StepReleased, "its agent to apply"},
 		"depends": {func(_ *Facts, bd *fleet.BundleDeployment) {
 			bd.Status.AppliedDeploymentID = ""
 			bd.Spec.DependsOn = []fleet.BundleRef{{Name: "db"}}
@@ -33,11 +33,11 @@ func TestExplainTellsOfEachClusterWhatItWaitsFor(t *testing.T) {
 			says(bd, fleet.BundleDeploymentConditionInstalled, "not installed: field is immutable")
 		}, "NotReady", StepApplied, "a fix for the last error"},
 		"not ready": {func(_ *Facts, bd *fleet.BundleDeployment) { bd.Status.Ready = false }, "NotReady", StepApplied, "resources that are not ready"},
-		"modified":  {func(_ *Facts, bd *fleet.BundleDeployment) { bd.Status.NonModified = false }, "Modified", StepApplied, "takes back"},
+		"modified":  {func(_ *Facts, bd *fleet.BundleDeployment) { bd.Status.NonModified = false }, "Modified", StepApplied, "drift to be reverted"},
 		"silent": {func(f *Facts, bd *fleet.BundleDeployment) {
 			bd.Status.Ready = false
 			f.Clusters[0].Status.Conditions = []genericcondition.GenericCondition{{Type: fleet.ClusterConditionAgentConnected, Status: "False"}}
-		}, "NotReady", StepApplied, "silent"},
+		}, "NotReady", StepApplied, "offline"},
 		"paused": {func(f *Facts, _ *fleet.BundleDeployment) {
 			f.Bundle = bundle("a.yaml=2")
 			f.Bundle.Spec.Paused = true
@@ -102,8 +102,8 @@ func TestRowsTellWhatTheStatusSays(t *testing.T) {
 		state, message string
 	}{
 		"ready":   {func(*fleet.Bundle) {}, "Ready", ""},
-		"new":     {func(b *fleet.Bundle) { b.Status.ObservedGeneration = 0 }, "New", "the hub has not looked"},
-		"changed": {func(b *fleet.Bundle) { b.Generation = 2 }, "Ready", "the hub has not looked"},
+		"new":     {func(b *fleet.Bundle) { b.Status.ObservedGeneration = 0 }, "New", "the hub has not reconciled"},
+		"changed": {func(b *fleet.Bundle) { b.Generation = 2 }, "Ready", "the hub has not reconciled"},
 		"leaving": {func(b *fleet.Bundle) { b.DeletionTimestamp = &metav1.Time{} }, "Leaving", ""},
 		"blocked": {func(b *fleet.Bundle) {
 			b.Status.Conditions = []genericcondition.GenericCondition{{Type: fleet.BundleConditionReady, Status: "False", Reason: "InvalidBundle", Message: "why"}}
