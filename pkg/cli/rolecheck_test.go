@@ -47,8 +47,8 @@ func TestTheCheckOfAHubSaysWhatIsWrong(t *testing.T) {
 		"configuration: ":      checked(lease(names.ControllerLease, "pod", time.Second)),
 		"has no key config":    checked(configuration(""), lease(names.ControllerLease, "pod", time.Second)),
 		"leader: ":             checked(configuration("{}")),
-		"no pod leads":         checked(configuration("{}"), lease(names.ControllerLease, "", time.Second)),
-		"was renewed last 1h0": checked(configuration("{}"), lease(names.ControllerLease, "pod", time.Hour)),
+		"no leader is elected": checked(configuration("{}"), lease(names.ControllerLease, "", time.Second)),
+		"was last renewed 1h0": checked(configuration("{}"), lease(names.ControllerLease, "pod", time.Hour)),
 	} {
 		err := hubWorks(t.Context(), r)
 		if says == "" {
@@ -67,10 +67,10 @@ func TestTheCheckOfAHubSaysWhatIsWrong(t *testing.T) {
 func TestTheCheckOfAnAgentSaysWhatIsWrong(t *testing.T) {
 	credential := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: checkedNamespace, Name: names.AgentCredentialStore}}
 	for says, r := range map[string]role{
-		"":                 checked(credential, lease(names.AgentElectionLease, "pod", time.Second)),
-		"no credential":    checked(lease(names.AgentElectionLease, "pod", time.Second)),
-		"no pod leads":     checked(credential, lease(names.AgentElectionLease, "", time.Second)),
-		"was renewed last": checked(credential, lease(names.AgentElectionLease, "pod", time.Minute)),
+		"":                     checked(credential, lease(names.AgentElectionLease, "pod", time.Second)),
+		"no credential":        checked(lease(names.AgentElectionLease, "pod", time.Second)),
+		"no leader is elected": checked(credential, lease(names.AgentElectionLease, "", time.Second)),
+		"was last renewed":     checked(credential, lease(names.AgentElectionLease, "pod", time.Minute)),
 	} {
 		err := agentWorks(t.Context(), r)
 		if says == "" {

@@ -98,7 +98,7 @@ func TestAWorkspaceThatIsMissingIsSaid(t *testing.T) {
 	code, _, errOut := typed("token", "create", "edge", "-n", "nope")
 	assert.Equal(t, 1, code)
 	assert.Contains(t, errOut, "kubectl create namespace nope")
-	assert.NotContains(t, errOut, "no hub")
+	assert.NotContains(t, errOut, "not a hub")
 }
 
 func TestCreatingWaitsUntilTheTokenCanBeUsed(t *testing.T) {

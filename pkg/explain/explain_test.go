@@ -131,7 +131,7 @@ func TestAConnectedClusterIsConnectedForWhoMayReadItAlone(t *testing.T) {
 		StepGrant: Unknown, StepCredential: Unknown, StepHeartbeat: Done, StepAfter: Done,
 	}, states)
 	assert.Len(t, e.Unknown, 5)
-	assert.True(t, strings.HasPrefix(e.Next, "Nothing is awaited"), e.Next)
+	assert.True(t, strings.HasPrefix(e.Next, "No action needed"), e.Next)
 }
 
 // The Secret may lie in another namespace than its Cluster.

@@ -124,7 +124,7 @@ func TestTheHubIsAskedForItsSettings(t *testing.T) {
 		"a hub without an address":       {configMap(`{"agentTLSMode":"strict"}`), map[string]Result{CheckHubAddress: Failed}, "required"},
 		"what is no hub":                 {func(*api) {}, map[string]Result{CheckHubAddress: Failed}, "not a hub"},
 		"who may not read it":            {without("/configmaps/fleet-controller", http.StatusForbidden), map[string]Result{CheckHubAddress: Failed}, "could not be read"},
-		"a configuration that is broken": {configMap("{"), map[string]Result{CheckHubAddress: Failed}, "invalid ownership annotation"},
+		"a configuration that is broken": {configMap("{"), map[string]Result{CheckHubAddress: Failed}, "cannot be read"},
 	} {
 		t.Run(title, func(t *testing.T) {
 			hub := newAPI(t, ca.pair(t, young, "127.0.0.1"), test.hub)

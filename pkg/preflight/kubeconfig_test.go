@@ -99,7 +99,7 @@ func TestTimesOfCertificates(t *testing.T) {
 		"the server's ends soon":       {young, old, young, map[string]Result{CheckTLS: Warning}, "expires in"},
 		"the CA ends soon":             {old, young, young, map[string]Result{CheckCA: Warning}, "left"},
 		"the CA has ended":             {ended, young, young, map[string]Result{CheckCA: Failed}, "(expired)"},
-		"the client's has ended":       {young, young, ended, map[string]Result{CheckClientCertificate: Failed}, "(expired)"},
+		"the client's has ended":       {young, young, ended, map[string]Result{CheckClientCertificate: Failed}, "has expired"},
 		"the client's ends soon":       {young, young, old, map[string]Result{CheckClientCertificate: Warning}, "left"},
 		"the client's is yet to begin": {young, young, toCome, map[string]Result{CheckClientCertificate: Failed}, "not valid before"},
 	} {
