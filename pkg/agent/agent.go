@@ -37,11 +37,11 @@ func Run(ctx context.Context, o Options) error {
 	userAgent := "fleet-agent/" + o.Version
 	cfg, err := clientconfig.ForProcess(o.Kubeconfig, o.Context, userAgent)
 	if err != nil {
-		return fmt.Errorf("the agent's own cluster: %w", err)
+		return fmt.Errorf("connecting to the downstream cluster: %w", err)
 	}
 	client, err := kubernetes.NewForConfig(cfg)
 	if err != nil {
-		return fmt.Errorf("the agent's own cluster: %w", err)
+		return fmt.Errorf("connecting to the downstream cluster: %w", err)
 	}
 
 	shared, err := processFigures()
@@ -59,7 +59,7 @@ func Run(ctx context.Context, o Options) error {
 	}
 
 	instance := process.Identity(o.PodName)
-	logrus.WithFields(logrus.Fields{"namespace": o.Namespace, "version": o.Version, "instance": instance}).Info("Agent starts")
+	logrus.WithFields(logrus.Fields{"namespace": o.Namespace, "version": o.Version, "instance": instance}).Info("Starting the agent")
 	if awaitNamespace(ctx, client, o) != nil {
 		return nil
 	}

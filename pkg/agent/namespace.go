@@ -24,7 +24,7 @@ func awaitNamespace(ctx context.Context, client kubernetes.Interface, o Options)
 	pauses := pace.Backoff{First: 250 * time.Millisecond, Max: 5 * time.Second, Random: rand.Float64}
 	for told := false; namespaceIsMissing(ctx, client, o.Namespace); told = true {
 		if !told {
-			logrus.Warnf("There is no namespace %s on this cluster, and so no Secret %s/%s: waiting. Install the chart fleet-agent, or let the hub import the cluster. Is the agent in another namespace, correct --namespace",
+			logrus.Warnf("Namespace %s does not exist on this cluster; waiting for Secret %s/%s. Install the fleet-agent chart, or let the hub import the cluster. If the agent is installed in another namespace, correct --namespace",
 				o.Namespace, o.Namespace, names.AgentBootstrapSecret)
 		}
 		if err := pace.Sleep(ctx, o.Clock, pauses.Next()); err != nil {

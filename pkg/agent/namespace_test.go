@@ -32,7 +32,7 @@ func TestAnAgentWithoutItsNamespaceSaysSoAndGoesOnOnceItIsThere(t *testing.T) {
 	c := newCluster(t)
 	const late = "late-namespace"
 	p := c.start("pod-1", func(o *Options) { o.Namespace = late })
-	const says = "There is no namespace late-namespace on this cluster, and so no Secret late-namespace/fleet-agent-bootstrap: waiting."
+	const says = "Namespace late-namespace does not exist on this cluster; waiting for Secret late-namespace/fleet-agent-bootstrap."
 	eventually(t, "the log says what is missing", func() bool { return warned(hook, says) == 1 })
 
 	c.Put("/namespaces", &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: late}})

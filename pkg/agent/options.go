@@ -50,7 +50,7 @@ func (o Options) Validate() error {
 	var errs []error
 	switch problems := validation.IsDNS1123Label(o.Namespace); {
 	case o.Namespace == "":
-		errs = append(errs, errors.New("the agent's namespace is not set: give --namespace, or NAMESPACE in the environment"))
+		errs = append(errs, errors.New("the agent's namespace is not set: set --namespace or the NAMESPACE environment variable"))
 	case len(problems) > 0:
 		errs = append(errs, fmt.Errorf("namespace %q: %s", o.Namespace, problems[0]))
 	}

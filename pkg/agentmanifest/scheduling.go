@@ -84,7 +84,7 @@ func budget(spec fleet.PodDisruptionBudgetSpec) (minAvailable, maxUnavailable *i
 	case isZero(maxUnavailable):
 		return minAvailable, nil, nil
 	}
-	return nil, nil, field.Forbidden(budgetPath, fmt.Sprintf("minAvailable %q and maxUnavailable %q exclude each other: "+
+	return nil, nil, field.Forbidden(budgetPath, fmt.Sprintf("minAvailable %q and maxUnavailable %q are mutually exclusive: "+
 		`leave one of them empty or "0"`, spec.MinAvailable, spec.MaxUnavailable))
 }
 

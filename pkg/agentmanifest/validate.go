@@ -40,7 +40,7 @@ func validateNamespace(o Options) (errs field.ErrorList) {
 		errs = append(errs, field.Invalid(path, o.Namespace, problem))
 	}
 	if o.Scope != "" && o.Scope != o.Namespace {
-		errs = append(errs, field.Invalid(path, o.Scope, "the agent's scope is its own namespace or empty"))
+		errs = append(errs, field.Invalid(path, o.Scope, "must be the agent's namespace or empty"))
 	}
 	return errs
 }
@@ -55,7 +55,7 @@ func validateImage(o Options) (errs field.ErrorList) {
 	// Not quoted: a URL may carry a password.
 	if prefix := registry(o.PrivateRepoURL); !plausible(prefix) || strings.Contains(prefix, "@") {
 		errs = append(errs, field.Forbidden(specPath.Child("privateRepoURL"),
-			"must be a host, with a port and a path where needed, such as registry.example.com:5000/mirror"))
+			"must be a host with an optional port and path, such as registry.example.com:5000/mirror"))
 	}
 	switch corev1.PullPolicy(o.PullPolicy) {
 	case "", corev1.PullAlways, corev1.PullIfNotPresent, corev1.PullNever:
@@ -87,7 +87,7 @@ func validateProcess(o Options) (errs field.ErrorList) {
 	} {
 		if n, err := strconv.ParseInt(workers.value, 10, 32); err != nil || n < 1 {
 			errs = append(errs, field.Invalid(workersPath.Child(workers.name), workers.value,
-				`must be a positive number, written as text such as "50"`))
+				`must be a positive number in a string, such as "50"`))
 		}
 	}
 	if o.DebugLevel < 0 {
@@ -101,7 +101,7 @@ func validatePullSecrets(o Options) (errs field.ErrorList) {
 		path := specPath.Child("agentPullSecrets").Key(secret.Name).Child("name")
 		for _, problem := range validation.IsDNS1123Subdomain(secret.Name) {
 			errs = append(errs, field.Invalid(path, secret.Name,
-				problem+"; where the Cluster has no list it comes from config.imagePullSecrets"))
+				problem+"; the list defaults to config.imagePullSecrets if the Cluster sets none"))
 		}
 	}
 	return errs

@@ -20,22 +20,22 @@ func validateEnv(o Options) (errs field.ErrorList) {
 		switch {
 		case name == "" || assigned:
 			errs = append(errs, field.Forbidden(path.Child("name"),
-				`must not be empty, nor contain "=": what comes after it belongs into value`))
+				`must not be empty or contain "=": put the value in the value field`))
 		case len(validation.IsRelaxedEnvVarName(name)) > 0:
 			errs = append(errs, field.Forbidden(path.Child("name"), "must consist of printable ASCII characters"))
 		case slices.Contains(reservedEnv, v.Name):
 			errs = append(errs, field.Forbidden(path,
-				"the agent is told who it is by "+strings.Join(reservedEnv, ", ")+": take the variable out of the list"))
+				"these variables are reserved for the agent's identity: "+strings.Join(reservedEnv, ", ")+"; remove the variable from the list"))
 		case strings.ContainsFunc(v.Value, unwritable) || unwritableIn(v.ValueFrom):
-			errs = append(errs, field.Forbidden(path.Child("value"), "has a control character: take it out"))
+			errs = append(errs, field.Forbidden(path.Child("value"), "must not contain control characters"))
 		case v.ValueFrom != nil && v.Value != "":
-			errs = append(errs, field.Forbidden(path.Child("valueFrom"), "leave out either it or value"))
+			errs = append(errs, field.Forbidden(path.Child("valueFrom"), "must not be set together with value"))
 		case v.ValueFrom != nil && sources(v.ValueFrom) != 1:
-			errs = append(errs, field.Forbidden(path.Child("valueFrom"), "must name one source, and no more"))
+			errs = append(errs, field.Forbidden(path.Child("valueFrom"), "must specify exactly one source"))
 		}
 	}
 	if strings.ContainsFunc(o.GVKErrorMapping, unwritable) {
-		errs = append(errs, field.Forbidden(field.NewPath(EnvGVKErrorMapping), "has a control character: take it out"))
+		errs = append(errs, field.Forbidden(field.NewPath(EnvGVKErrorMapping), "must not contain control characters"))
 	}
 	return errs
 }
@@ -60,7 +60,7 @@ func sources(from *corev1.EnvVarSource) (n int) {
 // validateAffinity leaves its grammar to the API server.
 func validateAffinity(o Options) field.ErrorList {
 	if unwritableIn(o.Affinity) {
-		return field.ErrorList{field.Forbidden(specPath.Child("agentAffinity"), "has a control character: take it out")}
+		return field.ErrorList{field.Forbidden(specPath.Child("agentAffinity"), "must not contain control characters")}
 	}
 	return nil
 }
@@ -92,7 +92,7 @@ func validateToleration(t corev1.Toleration) (errs field.ErrorList) {
 	}
 	if t.TolerationSeconds != nil && t.Effect != corev1.TaintEffectNoExecute {
 		errs = append(errs, field.Invalid(path.Child("effect"), t.Effect,
-			"must be NoExecute where tolerationSeconds is set: change it, or take tolerationSeconds out"))
+			"must be NoExecute when tolerationSeconds is set: change it, or remove tolerationSeconds"))
 	}
 	return errs
 }
@@ -105,11 +105,11 @@ func validateTolerationValue(path *field.Path, t corev1.Toleration) (errs field.
 		}
 	case corev1.TolerationOpExists:
 		if t.Value != "" {
-			errs = append(errs, field.Invalid(path.Child("value"), t.Value, "must be empty where the operator is Exists"))
+			errs = append(errs, field.Invalid(path.Child("value"), t.Value, "must be empty when the operator is Exists"))
 		}
 	case corev1.TolerationOpLt, corev1.TolerationOpGt:
 		if _, err := strconv.ParseInt(t.Value, 10, 64); err != nil {
-			errs = append(errs, field.Invalid(path.Child("value"), t.Value, "must be a number where the operator is Lt or Gt"))
+			errs = append(errs, field.Invalid(path.Child("value"), t.Value, "must be a number when the operator is Lt or Gt"))
 		}
 	default:
 		errs = append(errs, field.NotSupported(path.Child("operator"), t.Operator, []corev1.TolerationOperator{
@@ -133,7 +133,7 @@ func validateResources(o Options) (errs field.ErrorList) {
 		}
 	}
 	if len(o.Resources.Claims) > 0 {
-		errs = append(errs, field.Forbidden(path.Child("claims"), "the agent's pod has no resource claims: take them out"))
+		errs = append(errs, field.Forbidden(path.Child("claims"), "the agent's pod does not support resource claims: remove them"))
 	}
 	return errs
 }

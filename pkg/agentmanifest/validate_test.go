@@ -70,7 +70,7 @@ func TestInvalidTolerationsNameTheirField(t *testing.T) {
 		"value with Exists": {corev1.Toleration{Key: "a", Operator: "Exists", Value: "v"}, "spec.agentTolerations[a].value"},
 		"word with Gt":      {corev1.Toleration{Key: "a", Operator: "Gt", Value: "v"}, "spec.agentTolerations[a].value"},
 		"seconds without evict": {corev1.Toleration{Key: "a", Effect: "NoSchedule", TolerationSeconds: ptr(int64(1))},
-			"take tolerationSeconds out"},
+			"remove tolerationSeconds"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			requireInvalid(t, func(o *Options) { o.Tolerations = []corev1.Toleration{c.toleration} }, c.want)
@@ -104,10 +104,10 @@ func TestInvalidVariablesAreNamedButNotQuoted(t *testing.T) {
 		"no source":    {corev1.EnvVar{Name: "A", ValueFrom: &corev1.EnvVarSource{}}, "spec.agentEnvVars[A].valueFrom"},
 		"NUL":          {corev1.EnvVar{Name: "A", Value: "secret\x00"}, "spec.agentEnvVars[A].value"},
 		"next line":    {corev1.EnvVar{Name: "A", Value: "secret\u0085"}, "spec.agentEnvVars[A].value"},
-		"GENERATION":   {corev1.EnvVar{Name: "GENERATION", Value: "secret"}, "take the variable out"},
-		"NAMESPACE":    {corev1.EnvVar{Name: "NAMESPACE", Value: "secret"}, "take the variable out"},
-		"AGENT_SCOPE":  {corev1.EnvVar{Name: "AGENT_SCOPE", Value: "secret"}, "take the variable out"},
-		"POD_NAME too": {corev1.EnvVar{Name: "POD_NAME", Value: "secret"}, "take the variable out"},
+		"GENERATION":   {corev1.EnvVar{Name: "GENERATION", Value: "secret"}, "remove the variable"},
+		"NAMESPACE":    {corev1.EnvVar{Name: "NAMESPACE", Value: "secret"}, "remove the variable"},
+		"AGENT_SCOPE":  {corev1.EnvVar{Name: "AGENT_SCOPE", Value: "secret"}, "remove the variable"},
+		"POD_NAME too": {corev1.EnvVar{Name: "POD_NAME", Value: "secret"}, "remove the variable"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := minimal()

@@ -122,7 +122,7 @@ func TestFilesThatDeployCannotUse(t *testing.T) {
 		"requires the values Secret":                  edited(func(u *unstructured.Unstructured) { set(u, "abc", "spec", "valuesHash") }),
 		"which only the agent can deploy":             edited(func(u *unstructured.Unstructured) { u.SetName("fleet-agent-edge-1") }),
 		"does not match spec.valuesHash":              edited(func(u *unstructured.Unstructured) { set(u, "abc", "spec", "valuesHash") }) + "---\nkind: Secret\nmetadata: {name: app, namespace: " + names.ClusterNamespace("fleet-default", "edge-1") + "}\n",
-		"is damaged":                                  strings.Replace(content, "sha256sum: ", "sha256sum: 0", 1) + "---\n" + deployment,
+		"is corrupt":                                  strings.Replace(content, "sha256sum: ", "sha256sum: 0", 1) + "---\n" + deployment,
 	} {
 		code, out, errOut := typed("deploy", "-i", fileOf(t, text), "--dry-run")
 		assert.Equal(t, 1, code, says)

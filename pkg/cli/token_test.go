@@ -274,7 +274,7 @@ func TestATokenThatCannotServeAnybodyIsNotMade(t *testing.T) {
 		args []string
 		says string
 	}{
-		{[]string{"create", "edge", "--client-id", strings.Repeat("c", 254)}, "may have 253"},
+		{[]string{"create", "edge", "--client-id", strings.Repeat("c", 254)}, "the limit is 253"},
 		{[]string{"create", "edge", "--client-id", "a\x01b"}, "not a valid client ID"},
 		{[]string{"create", "edge", "--client-id", " "}, "is empty"},
 		{[]string{"create", "edge", "--wait", "--timeout", "-5s"}, "--timeout is -5s"},

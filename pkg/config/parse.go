@@ -17,7 +17,7 @@ const maxDocument = 1 << 20
 // the hub down. A document that is no mapping is an error, and base is returned with it.
 func Parse(document string, base Config) (Config, []string, error) {
 	if len(document) > maxDocument {
-		return base, nil, fmt.Errorf("configuration has %d bytes, more than the %d that are read", len(document), maxDocument)
+		return base, nil, fmt.Errorf("configuration has %d bytes; the limit is %d", len(document), maxDocument)
 	}
 	if strings.TrimSpace(document) == "" {
 		return base, nil, nil
@@ -65,10 +65,10 @@ func copyOf(c Config) (Config, error) {
 	var out Config
 	raw, err := json.Marshal(c)
 	if err != nil {
-		return out, fmt.Errorf("configuration in force cannot be copied: %w", err)
+		return out, fmt.Errorf("copying the current configuration: %w", err)
 	}
 	if err := json.Unmarshal(raw, &out); err != nil {
-		return out, fmt.Errorf("configuration in force cannot be copied: %w", err)
+		return out, fmt.Errorf("copying the current configuration: %w", err)
 	}
 	return out, nil
 }

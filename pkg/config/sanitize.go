@@ -102,7 +102,7 @@ func keepLeastDurations(c *Config, base Config) []string {
 		{"clusterOnDeleteTimeout", &c.ClusterOnDeleteTimeout.Duration, &base.ClusterOnDeleteTimeout.Duration, time.Second},
 	} {
 		if *d.got < d.least && *d.got != *d.want {
-			warnings = append(warnings, fmt.Sprintf("%s: %s is below the least of %s; the default is used", d.key, *d.got, d.least))
+			warnings = append(warnings, fmt.Sprintf("%s: %s is below the minimum of %s; the default is used", d.key, *d.got, d.least))
 			*d.got = *d.want
 		}
 	}
@@ -125,7 +125,7 @@ func keepKnownChoices(c *Config, base Config) []string {
 			continue
 		}
 		if *choice.got != "" {
-			warnings = append(warnings, fmt.Sprintf("%s: %.40q is none of %s; the default is used", choice.key, *choice.got, strings.Join(choice.supported, ", ")))
+			warnings = append(warnings, fmt.Sprintf("%s: %.40q is not one of %s; the default is used", choice.key, *choice.got, strings.Join(choice.supported, ", ")))
 		}
 		*choice.got = choice.fallback
 	}
@@ -152,7 +152,7 @@ func keepMaxUses(c *Config) []string {
 		return nil
 	}
 	c.Registration.MaxUses = bounded
-	return []string{fmt.Sprintf("registration.maxUses: %d is not from 1 to %d, nor 0 for no limit; %d is used", got, MostUses, bounded)}
+	return []string{fmt.Sprintf("registration.maxUses: %d must be between 1 and %d, or 0 for no limit; %d is used", got, MostUses, bounded)}
 }
 
 func keepMaxUnavailable(c *Config, base Config) []string {
@@ -165,7 +165,7 @@ func keepMaxUnavailable(c *Config, base Config) []string {
 		return nil
 	}
 	c.AgentUpgrade.MaxUnavailable = base.AgentUpgrade.MaxUnavailable
-	return []string{fmt.Sprintf("agentUpgrade.maxUnavailable: %.40q is no number and no percentage; the default is used", got.String())}
+	return []string{fmt.Sprintf("agentUpgrade.maxUnavailable: %.40q is not a number or a percentage; the default is used", got.String())}
 }
 
 // keepCanary undoes a selector that selects nothing because no label reads so.

@@ -62,8 +62,8 @@ func TestBadDurationsKeepTheDefaultAndAreNamed(t *testing.T) {
 			{"true", "not a duration"},
 			{"[1s]", "not a duration"},
 			{"{a: 1s}", "not a duration"},
-			{"-1s", "is below the least"},
-			{"-9223372036s", "is below the least"},
+			{"-1s", "is below the minimum"},
+			{"-9223372036s", "is below the minimum"},
 		} {
 			c, warnings := parse(t, document(key, test.value))
 			assert.Equal(t, want, durationsOf(c)[key], "%s: %.40s", key, test.value)
@@ -153,7 +153,7 @@ func TestUnknownChoicesKeepTheDefault(t *testing.T) {
 		c, warnings := parse(t, document(key, "everything"))
 		assert.Equal(t, Default(testVersion), c, "in doubt, keep")
 		require.Len(t, warnings, 1)
-		assert.Contains(t, warnings[0], key+`: "everything" is none of `)
+		assert.Contains(t, warnings[0], key+`: "everything" is not one of `)
 		c, warnings = parse(t, document(key, `""`))
 		assert.Equal(t, Default(testVersion), c)
 		assert.Empty(t, warnings)

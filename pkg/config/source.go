@@ -62,16 +62,16 @@ type Loaded struct {
 // document and one that cannot be read keep what is in force.
 func (s *Source) Load(cm *corev1.ConfigMap) (Loaded, error) {
 	if cm == nil {
-		return Loaded{Ignored: "the ConfigMap is missing, the configuration in force is kept"}, nil
+		return Loaded{Ignored: "the ConfigMap is missing; keeping the current configuration"}, nil
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if got := cm.Annotations[names.VersionAnnotation]; s.loaded && got != s.version {
-		return Loaded{Ignored: fmt.Sprintf("annotation %s is %.40q, this hub is %q", names.VersionAnnotation, got, s.version)}, nil
+		return Loaded{Ignored: fmt.Sprintf("annotation %s is %.40q, but the hub version is %q", names.VersionAnnotation, got, s.version)}, nil
 	}
 	document := cm.Data[names.ConfigKey]
 	if strings.TrimSpace(document) == "" {
-		return Loaded{Ignored: fmt.Sprintf("key %q is empty, the configuration in force is kept", names.ConfigKey)}, nil
+		return Loaded{Ignored: fmt.Sprintf("key %q is empty; keeping the current configuration", names.ConfigKey)}, nil
 	}
 	parsed, warnings, err := Parse(document, Default(s.version))
 	if err != nil {

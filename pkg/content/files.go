@@ -24,7 +24,7 @@ type File struct {
 // Files decodes all resources, in the bundle's order.
 func (m *Manifest) Files() ([]File, error) {
 	if len(m.resources) > MaxFiles {
-		return nil, fmt.Errorf("the bundle has %d resources, of at most %d", len(m.resources), MaxFiles)
+		return nil, fmt.Errorf("the bundle has %d resources; the limit is %d", len(m.resources), MaxFiles)
 	}
 	files := make([]File, 0, len(m.resources))
 	seen := make(map[string]int, len(m.resources))
@@ -76,7 +76,7 @@ func decodeData(resource fleet.BundleResource, left int) ([]byte, error) {
 	}
 	data, err := unpack(packed, left)
 	if tooLarge := (*TooLargeError)(nil); errors.As(err, &tooLarge) {
-		return nil, &TooLargeError{What: "the bundle, unpacked,", Size: MaxFileBytes - left + tooLarge.Size, Limit: MaxFileBytes}
+		return nil, &TooLargeError{What: "the unpacked bundle", Size: MaxFileBytes - left + tooLarge.Size, Limit: MaxFileBytes}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("unpacking gzip: %w", err)
@@ -86,7 +86,7 @@ func decodeData(resource fleet.BundleResource, left int) ([]byte, error) {
 
 func withinLimit(data []byte, left int) ([]byte, error) {
 	if len(data) > left {
-		return nil, &TooLargeError{What: "the bundle, unpacked,", Size: MaxFileBytes - left + len(data), Limit: MaxFileBytes}
+		return nil, &TooLargeError{What: "the unpacked bundle", Size: MaxFileBytes - left + len(data), Limit: MaxFileBytes}
 	}
 	return data, nil
 }
@@ -97,17 +97,17 @@ func CheckName(name string) error {
 	case len(name) > maxFileName:
 		return fmt.Errorf("the path is longer than %d bytes", maxFileName)
 	case !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl):
-		return errors.New("the path holds characters that cannot be printed")
+		return errors.New("the path contains non-printable characters")
 	case strings.Contains(name, `\`):
-		return errors.New("the path holds a backslash: folders are separated by /")
+		return errors.New("the path contains a backslash: use / as the separator")
 	case path.IsAbs(name):
 		return errors.New("the path must be relative to the bundle")
 	case path.Clean(name) == ".":
-		return errors.New("the path names no file")
+		return errors.New("the path has no file name")
 	}
 	for part := range strings.SplitSeq(name, "/") {
 		if part == ".." {
-			return errors.New("the path must not leave the bundle by ..")
+			return errors.New("the path must not use .. to leave the bundle")
 		}
 	}
 	return nil

@@ -41,14 +41,14 @@ func TestPathsAreMadeSimple(t *testing.T) {
 func TestPathsCannotLeaveTheBundle(t *testing.T) {
 	for name, want := range map[string]string{
 		"/etc/passwd":             "must be relative",
-		"../x":                    "must not leave the bundle",
-		"a/../../x":               "must not leave the bundle",
-		"a/..":                    "names no file",
-		"a/../b":                  "must not leave the bundle",
+		"../x":                    "must not use .. to leave the bundle",
+		"a/../../x":               "must not use .. to leave the bundle",
+		"a/..":                    "has no file name",
+		"a/../b":                  "must not use .. to leave the bundle",
 		`..\x`:                    "backslash",
-		".":                       "names no file",
-		"a\x00b":                  "cannot be printed",
-		"a\nb":                    "cannot be printed",
+		".":                       "has no file name",
+		"a\x00b":                  "non-printable characters",
+		"a\nb":                    "non-printable characters",
 		strings.Repeat("a/", 600): "longer than 1024 bytes",
 	} {
 		_, err := files(fleet.BundleResource{Name: name})
@@ -87,7 +87,7 @@ func TestFilesAreBounded(t *testing.T) {
 	require.ErrorAs(t, err, &tooLarge)
 
 	_, err = files(make([]fleet.BundleResource, MaxFiles+1)...)
-	require.EqualError(t, err, "the bundle has 20001 resources, of at most 20000")
+	require.EqualError(t, err, "the bundle has 20001 resources; the limit is 20000")
 }
 
 func TestBrokenDataIsAnError(t *testing.T) {

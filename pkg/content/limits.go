@@ -33,7 +33,7 @@ type TooLargeError struct {
 
 // Error names both sizes and the way out.
 func (e *TooLargeError) Error() string {
-	text := fmt.Sprintf("%s is too large: %d bytes, of at most %d", e.What, e.Size, e.Limit)
+	text := fmt.Sprintf("%s is too large: %d bytes (limit %d)", e.What, e.Size, e.Limit)
 	if e.Remedy != "" {
 		text += "; " + e.Remedy
 	}

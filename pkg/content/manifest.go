@@ -58,10 +58,10 @@ func Parse(data []byte) (*Manifest, error) {
 	}
 	var d *document
 	if err := json.Unmarshal(data, &d); err != nil {
-		return nil, fmt.Errorf("the manifest is not the JSON of a bundle's resources: %w", err)
+		return nil, fmt.Errorf("the manifest is not valid JSON for bundle resources: %w", err)
 	}
 	if d == nil {
-		return nil, errors.New("the manifest is empty: it has no resources, not even an empty list of them")
+		return nil, errors.New("the manifest is empty: the resources list is missing")
 	}
 	return manifest(d.Resources, bytes.Clone(data)), nil
 }

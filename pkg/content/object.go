@@ -24,8 +24,8 @@ func (m *Manifest) Content() (*fleet.Content, error) {
 	}
 	if size := base64.StdEncoding.EncodedLen(len(packed)) + frame; size > MaxObject {
 		return nil, &TooLargeError{
-			What: "the bundle's content, compressed,", Size: size, Limit: MaxObject,
-			Remedy: "split the bundle, remove files that are not deployed, or name a chart by helm.repo instead of including it",
+			What: "the compressed bundle content", Size: size, Limit: MaxObject,
+			Remedy: "split the bundle, remove files that are not deployed, or reference the chart with helm.repo instead of including it",
 		}
 	}
 	return &fleet.Content{
@@ -52,10 +52,10 @@ func Decode(c *fleet.Content) (*Manifest, error) {
 	}
 	// Contents of old releases have no digest; the name is one, too.
 	if c.SHA256Sum != "" && c.SHA256Sum != m.sum {
-		return nil, fmt.Errorf("the content %s is damaged: its sha256sum does not match what it holds", printable(c.Name))
+		return nil, fmt.Errorf("the content %s is corrupt: its sha256sum does not match its data", printable(c.Name))
 	}
 	if c.Name != m.ID() {
-		return nil, fmt.Errorf("the content %s is damaged: what it holds belongs to %s", printable(c.Name), m.ID())
+		return nil, fmt.Errorf("the content %s is corrupt: its data belongs to %s", printable(c.Name), m.ID())
 	}
 	return m, nil
 }
@@ -80,7 +80,7 @@ func unpack(packed []byte, limit int) ([]byte, error) {
 	}
 	data, err := io.ReadAll(io.LimitReader(reader, int64(limit)+1))
 	if len(data) > limit {
-		return nil, &TooLargeError{What: "what is packed here", Size: len(data), Limit: limit}
+		return nil, &TooLargeError{What: "the decompressed data", Size: len(data), Limit: limit}
 	}
 	return data, errors.Join(err, reader.Close())
 }

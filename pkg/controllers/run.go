@@ -66,7 +66,7 @@ func Run(ctx context.Context, o Options) error {
 	defer stop()
 	return process.Lead(ctx, clients, o.Election, func(ctx context.Context) error {
 		leads.Store(true)
-		logrus.WithFields(logrus.Fields{"namespace": o.Names.System, "identity": o.Election.Identity}).Info("This hub leads")
+		logrus.WithFields(logrus.Fields{"namespace": o.Names.System, "identity": o.Election.Identity}).Info("Acquired leadership")
 		return lead(ctx, o, &started)
 	})
 }
@@ -88,7 +88,7 @@ func serve(ctx context.Context, o Options, leads, started *atomic.Bool) func() {
 func healthHandler(leads, started *atomic.Bool) http.Handler {
 	return process.HealthHandler(process.Checks{}, process.Checks{"controllers": func() error {
 		if leads.Load() && !started.Load() {
-			return errors.New("it waits for its configuration, or fills its caches")
+			return errors.New("waiting for the configuration or for caches to sync")
 		}
 		return nil
 	}})
@@ -114,7 +114,7 @@ func lead(ctx context.Context, o Options, started *atomic.Bool) error {
 		return err
 	}
 	started.Store(true)
-	logrus.Info("All controllers run")
+	logrus.Info("All controllers started")
 	var work sync.WaitGroup
 	for _, run := range background {
 		work.Go(func() { run(ctx) })
@@ -127,7 +127,7 @@ func lead(ctx context.Context, o Options, started *atomic.Bool) error {
 func hubUID(ctx context.Context, hub *clientfactory.Hub) (string, error) {
 	ns, err := hub.Clients.CoreV1().Namespaces().Get(ctx, metav1.NamespaceSystem, metav1.GetOptions{})
 	if err != nil {
-		return "", fmt.Errorf("reading the UID of namespace %s, by which agents know this hub: %w", metav1.NamespaceSystem, err)
+		return "", fmt.Errorf("reading the hub UID from namespace %s: %w", metav1.NamespaceSystem, err)
 	}
 	return string(ns.UID), nil
 }

@@ -57,7 +57,7 @@ func CopyProblem(c Copy) string {
 	case c.Name == names.RenewedCredentialSecret:
 		return fmt.Sprintf("the name %s is taken, rename the object", c.Name)
 	case c.Kind != SecretKind && c.Kind != ConfigMapKind:
-		return fmt.Sprintf("kind %q cannot be copied, Secret and ConfigMap can", c.Kind)
+		return fmt.Sprintf("kind %q cannot be copied; only Secret and ConfigMap are supported", c.Kind)
 	}
 	return ""
 }
@@ -67,7 +67,7 @@ func CopyProblem(c Copy) string {
 // the hub, to a cluster, or is another bundle's, goes nowhere on his word.
 func SourceProblem(secret *corev1.Secret, kubeconfigOf string) string {
 	refuse := func(why string) string {
-		return fmt.Sprintf("secret %s/%s is not copied, since it %s: name another Secret with only what the cluster needs, or remove the entry",
+		return fmt.Sprintf("secret %s/%s is not copied because it %s: use another Secret with only the data the cluster needs, or remove the entry",
 			secret.Namespace, secret.Name, why)
 	}
 	switch {

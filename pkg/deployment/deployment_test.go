@@ -280,8 +280,8 @@ func TestSecretsThatGiveAccessAreNotCopied(t *testing.T) {
 		fleet.SecretTypeBundleDeploymentOptions, fleet.SecretTypeBundleValues, names.ValuesSecretType, names.CredentialSecretType,
 		corev1.SecretTypeServiceAccountToken, corev1.SecretTypeBootstrapToken,
 	} {
-		assert.Equal(t, "secret ws/x is not copied, since it is of type "+string(kind)+
-			": name another Secret with only what the cluster needs, or remove the entry", SourceProblem(of(kind), ""), kind)
+		assert.Equal(t, "secret ws/x is not copied because it is of type "+string(kind)+
+			": use another Secret with only the data the cluster needs, or remove the entry", SourceProblem(of(kind), ""), kind)
 	}
 	for _, kind := range []corev1.SecretType{corev1.SecretTypeOpaque, corev1.SecretTypeDockerConfigJson, corev1.SecretTypeTLS, "example.com/own"} {
 		assert.Empty(t, SourceProblem(of(kind), ""), kind)

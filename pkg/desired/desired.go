@@ -19,7 +19,7 @@ import (
 var Keep = generic.ErrSkip
 
 // ErrEmpty says that Apply was called without an object. Who means that use Remove.
-var ErrEmpty = errors.New("an empty set would delete all that it held: call Remove to do that")
+var ErrEmpty = errors.New("applying an empty set would delete all its objects: call Remove to do that")
 
 // Set describes a family of generated objects.
 type Set struct {

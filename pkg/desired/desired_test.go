@@ -175,7 +175,7 @@ func TestOwnerReferencesNeedALiveOwner(t *testing.T) {
 	owner.UID = ""
 
 	assert.ErrorContains(t, a.Apply(w.ctx(), owner, account("ws", "sa")), "UID")
-	assert.ErrorContains(t, a.Apply(w.ctx(), nil, account("ws", "sa")), "without an owner")
+	assert.ErrorContains(t, a.Apply(w.ctx(), nil, account("ws", "sa")), "require an owner")
 	assert.NoError(t, a.Remove(w.ctx(), clusterGVK, "ws", "edge"), "to remove needs none")
 }
 

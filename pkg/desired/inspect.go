@@ -40,10 +40,10 @@ func (a *Applier) identify(owner Owner) (string, error) {
 	}
 	if a.set.OwnerReferences {
 		if owner == nil {
-			return "", fmt.Errorf("set %s: owner references were asked for without an owner", a.set.ID)
+			return "", fmt.Errorf("set %s: owner references require an owner", a.set.ID)
 		}
 		if owner.GetUID() == "" {
-			return "", a.wrap(owner, errors.New("the owner has no UID: only a live object can be referred to, the garbage collector would delete what refers to another"))
+			return "", a.wrap(owner, errors.New("the owner has no UID: owner references must point to a live object, or the garbage collector deletes the dependents"))
 		}
 	}
 	id, err := identity(a.set.ID, owner)
@@ -103,9 +103,9 @@ func (a *Applier) inspectOne(obj runtime.Object) (objectKey, error) {
 	declared, ok := a.kinds[kind]
 	switch {
 	case !ok:
-		return key, fmt.Errorf("%s: its kind is not declared, the set could not remove it again: add it to Kinds", key)
+		return key, fmt.Errorf("%s: its kind is not declared, so it could not be pruned: add it to Kinds", key)
 	case object.GetName() == "":
-		return key, fmt.Errorf("%s: it has no name, and a generated name would be another one each time", key)
+		return key, fmt.Errorf("%s: it has no name, and generateName is not supported", key)
 	case declared.namespaced && object.GetNamespace() == "":
 		return key, fmt.Errorf("%s: it has no namespace and would end up in default: set one", key)
 	case clientfactory.NeedsManagedLabel(kind) && object.GetLabels()[names.ManagedLabel] != "true":

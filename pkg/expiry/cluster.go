@@ -81,29 +81,29 @@ func (l ClusterLifetimes) Warnings(c *fleet.Cluster, agent Lifetime, now time.Ti
 }
 
 func (l ClusterLifetimes) expiring(c *fleet.Cluster, agent Lifetime) []expiring {
-	again := "raise spec.redeployAgentGeneration"
+	again := "increase spec.redeployAgentGeneration"
 	if c.Spec.KubeConfigSecret == "" {
 		again = "upgrade the agent's chart with the values of a new token"
 	}
-	newCA := "put the CA that follows into apiServerCA of the hub's configuration"
+	newCA := "put the new CA into apiServerCA of the hub's configuration"
 	if l.CAFrom != "" {
-		newCA = fmt.Sprintf("put the CA that follows into Secret %s, key %q", l.CAFrom, names.APIServerCAKey)
+		newCA = fmt.Sprintf("put the new CA into Secret %s, key %q", l.CAFrom, names.APIServerCAKey)
 	}
-	all := []expiring{{agent, "the agent's credential", "the agent has not taken a new one: " + again}}
+	all := []expiring{{agent, "the agent's credential", "the agent has not picked up a renewed credential: " + again}}
 	return append(append(all, l.ofKubeconfig()...), expiring{l.HubCA, "the hub's CA", newCA})
 }
 
 func (l ClusterLifetimes) ofKubeconfig() []expiring {
 	return []expiring{
 		{l.Kubeconfig, "the credential of the kubeconfig", fmt.Sprintf("put a new one into Secret %s, key %q", l.Secret, names.KubeconfigKey)},
-		{l.KubeconfigCA, "the cluster's CA in the kubeconfig", fmt.Sprintf("put the CA that follows into Secret %s, key %q", l.Secret, names.KubeconfigKey)},
+		{l.KubeconfigCA, "the cluster's CA in the kubeconfig", fmt.Sprintf("put the new CA into Secret %s, key %q", l.Secret, names.KubeconfigKey)},
 	}
 }
 
 func (d expiring) message(now time.Time) string {
-	verb := "ends"
+	verb := "expires"
 	if d.Ended(now) {
-		verb = "ended"
+		verb = "expired"
 	}
 	what := d.what
 	if d.Others {

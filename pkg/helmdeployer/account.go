@@ -33,7 +33,7 @@ func AccountOf(ctx context.Context, accounts Accounts, namespace, named string) 
 	case err != nil:
 		return "", lookup(namespace, names.DefaultDeployAccount, err)
 	case named != "":
-		return "", fmt.Errorf("service account %s/%s is Fleet's own, and here bundles are limited to what %s may do: take serviceAccount out of the bundle, or name another",
+		return "", fmt.Errorf("service account %s/%s is reserved for Fleet, and bundles on this cluster are limited to the permissions of %s: remove serviceAccount from the bundle, or use another one",
 			namespace, named, names.DefaultDeployAccount)
 	}
 	return names.DefaultDeployAccount, nil
@@ -46,7 +46,7 @@ type Accounts interface {
 
 func lookup(namespace, account string, err error) error {
 	if apierrors.IsNotFound(err) {
-		return fmt.Errorf("looking up service account %s/%s: create it, or take serviceAccount out of the bundle: %w", namespace, account, err)
+		return fmt.Errorf("looking up service account %s/%s: create it, or remove serviceAccount from the bundle: %w", namespace, account, err)
 	}
 	return fmt.Errorf("looking up service account %s/%s: %w", namespace, account, err)
 }

@@ -41,7 +41,7 @@ func (d *Deployer) CorrectDrifted(ctx context.Context, releaseID string, owner O
 		return Release{}, err
 	}
 	if id.Namespace != owner.Namespace || id.Name != owner.Name {
-		return Release{}, fmt.Errorf("release %s: the bundle's is %s/%s: %w", id, owner.Namespace, owner.Name, ErrForeign)
+		return Release{}, fmt.Errorf("release %s: the bundle's release is %s/%s: %w", id, owner.Namespace, owner.Name, ErrForeign)
 	}
 	return d.correct(ctx, owner, how, correction{drift: drift, pick: func(records *history.Records) (*release.Release, error) { return currentRevision(records, id) }})
 }
@@ -107,7 +107,7 @@ func currentRevision(records *history.Records, id history.ID) (*release.Release,
 		return nil, err
 	}
 	if found.Info.Status != release.StatusDeployed || len(newer) > 0 {
-		return nil, fmt.Errorf("release %s is not what is deployed (it is %s): %w", id, found.Info.Status, ErrTaken)
+		return nil, fmt.Errorf("release %s is not the deployed revision (status %s): %w", id, found.Info.Status, ErrTaken)
 	}
 	return found, nil
 }

@@ -233,7 +233,7 @@ func (d *Deployer) leave(ctx context.Context, job Job, other Deployed) error {
 		return d.forget(ctx, other)
 	}
 	if _, _, err := d.uninstall(ctx, other); err != nil {
-		return fmt.Errorf("removing release %s/%s, which the bundle had before: %w", other.Namespace, other.Name, err)
+		return fmt.Errorf("removing the bundle's previous release %s/%s: %w", other.Namespace, other.Name, err)
 	}
 	return nil
 }

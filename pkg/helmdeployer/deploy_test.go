@@ -273,7 +273,7 @@ func TestNoBundleStepsOverTheDefaultAccountByFleetsOwn(t *testing.T) {
 
 	w.put(&corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: agentNamespace, Name: "fleet-default"}})
 	for _, account := range []string{"fleet-agent", "fleet-controller", "fleet-controller-bootstrap"} {
-		require.ErrorContains(t, deploy("over", account), "service account cattle-fleet-system/"+account+" is Fleet's own", account)
+		require.ErrorContains(t, deploy("over", account), "service account cattle-fleet-system/"+account+" is reserved for Fleet", account)
 	}
 	assert.False(t, w.has("ConfigMap", appNamespace, "over"))
 	require.NoError(t, deploy("within", "tenant"))

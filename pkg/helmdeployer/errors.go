@@ -25,7 +25,7 @@ type NamespaceForbidden struct {
 }
 
 func (e *NamespaceForbidden) Error() string {
-	return fmt.Sprintf("namespace %s could not be given the labels and annotations of the bundle: %v", e.Namespace, e.Err)
+	return fmt.Sprintf("cannot set the bundle's labels and annotations on namespace %s: %v", e.Namespace, e.Err)
 }
 
 func (e *NamespaceForbidden) Unwrap() error { return e.Err }
@@ -35,8 +35,8 @@ func (e *NamespaceForbidden) Unwrap() error { return e.Err }
 type EmptyError struct{ Had int }
 
 func (e *EmptyError) Error() string {
-	return fmt.Sprintf("the bundle renders to nothing, and its release has %d objects, which stay: "+
-		"to remove them delete the bundle or exclude the cluster (doNotDeploy), otherwise check the values", e.Had)
+	return fmt.Sprintf("the bundle renders no objects, so the %d objects of its release are kept: to remove them, "+
+		"delete the bundle or exclude the cluster (doNotDeploy); otherwise check the values", e.Had)
 }
 
 // rejections are the messages that upstream Fleet reports in the Installed condition.

@@ -120,7 +120,7 @@ func TestALargeRecordOfSomebodyElseIsNotLookedAt(t *testing.T) {
 	_, err = d.Load(t.Context(), got.ID, ownerOf("app"))
 	require.ErrorIs(t, err, ErrNoRelease)
 	_, err = d.Deploy(t.Context(), job)
-	require.ErrorContains(t, err, "remove secret sh.helm.release.v1.app.v1")
+	require.ErrorContains(t, err, "delete secret sh.helm.release.v1.app.v1")
 	w.Remove("Secret", appNamespace, history.Key("app", 1))
 	_, err = d.Deploy(t.Context(), job)
 	require.NoError(t, err)

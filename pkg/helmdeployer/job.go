@@ -79,11 +79,11 @@ func (j Job) check() error {
 	}
 	namespace := Namespace(j.Options)
 	if problems := validation.IsDNS1123Label(namespace); len(problems) > 0 {
-		return fmt.Errorf("%.80q can be no namespace: %s", namespace, problems[0])
+		return fmt.Errorf("%.80q is not a valid namespace: %s", namespace, problems[0])
 	}
 	name := ReleaseName(j.Name, j.Options)
 	if err := chartutil.ValidateReleaseName(name); err != nil {
-		return fmt.Errorf("%.80q can be no name of a release (helm.releaseName): %w", name, err)
+		return fmt.Errorf("%.80q is not a valid release name (helm.releaseName): %w", name, err)
 	}
 	return nil
 }

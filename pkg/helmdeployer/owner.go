@@ -12,7 +12,7 @@ import (
 
 // ErrForeign says that the record of a release does not say of it what the hub does, or is not the one that the agent wrote:
 // somebody else did. Nothing is done by it. The bundle can be deployed again.
-var ErrForeign = errors.New("the record of the release is not what the agent wrote for the bundle")
+var ErrForeign = errors.New("the release Secret does not match what the agent wrote for the bundle")
 
 // Owner is whose a release is, by what the hub says of the bundle. The record of a release says it too, but whoever may write
 // Secrets in its namespace, as the account of a bundle may, can write any record: it never decides on whose behalf
@@ -48,7 +48,7 @@ func (d *Deployer) agree(owner Owner, found *release.Release) error {
 		{"service account", notes[accountAnnotation], owner.ServiceAccount},
 	} {
 		if said.record != said.hub {
-			return fmt.Errorf("release %s/%s:%d: its record has the %s %.80q, and the bundle %.80q: %w",
+			return fmt.Errorf("release %s/%s:%d: its Secret has the %s %.80q, but the bundle has %.80q: %w",
 				owner.Namespace, owner.Name, found.Version, said.what, said.record, said.hub, ErrForeign)
 		}
 	}
@@ -63,13 +63,13 @@ func (d *Deployer) vouch(ctx context.Context, owner Owner, found *release.Releas
 	case same:
 		return nil
 	case known:
-		return fmt.Errorf("release %s/%s:%d: its record was changed: %w", owner.Namespace, owner.Name, found.Version, ErrForeign)
+		return fmt.Errorf("release %s/%s:%d: its Secret was modified: %w", owner.Namespace, owner.Name, found.Version, ErrForeign)
 	}
 	if err := d.agree(owner, found); err != nil {
 		return err
 	}
 	if d.isStrict() && !d.isSealed(ctx, owner.Namespace, owner.Name, found) {
-		return fmt.Errorf("release %s/%s:%d: its record does not bear this agent's seal: %w", owner.Namespace, owner.Name, found.Version, ErrForeign)
+		return fmt.Errorf("release %s/%s:%d: its Secret is not signed by this agent: %w", owner.Namespace, owner.Name, found.Version, ErrForeign)
 	}
 	d.trusted.add(owner, found)
 	return nil

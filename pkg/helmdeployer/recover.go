@@ -25,7 +25,7 @@ func (op *operation) look() error {
 	}
 	for _, revision := range revisions {
 		if op.d.isOutsized(op.ctx, op.namespace, op.name, revision) {
-			return fmt.Errorf("release %s/%s: the record of revision %d is not this agent's, and larger than %d bytes: remove secret %s if it is not wanted",
+			return fmt.Errorf("release %s/%s: revision %d was not written by this agent and is larger than %d bytes: delete secret %s if it is not needed",
 				op.namespace, op.name, revision.Version, maxUnsealed, history.Key(op.name, revision.Version))
 		}
 	}

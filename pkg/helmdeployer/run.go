@@ -69,7 +69,7 @@ func (op *operation) confirm(done *release.Release) error {
 		return nil
 	}
 	if err := op.config.Releases.Update(done); err != nil {
-		return fmt.Errorf("release %s/%s was deployed, and its record could not be written: %w", op.namespace, op.name, err)
+		return fmt.Errorf("release %s/%s was deployed, but its Secret could not be written: %w", op.namespace, op.name, err)
 	}
 	return nil
 }

@@ -77,12 +77,12 @@ func (r *references) checkTree(c *helmchart.Chart, values map[string]any) error 
 func (r *references) check(raw []byte, values map[string]any) (err error) {
 	defer func() {
 		if why := recover(); why != nil { // the library panics at some schemas that are none
-			err = fmt.Errorf("it is no schema: %v", why)
+			err = fmt.Errorf("invalid schema: %v", why)
 		}
 	}()
 	document, err := jsonschema.UnmarshalJSON(bytes.NewReader(raw))
 	if err != nil {
-		return fmt.Errorf("it is no JSON: %w", err)
+		return fmt.Errorf("invalid JSON: %w", err)
 	}
 	compiler := jsonschema.NewCompiler()
 	compiler.UseLoader(r)
@@ -104,7 +104,7 @@ func (r *references) check(raw []byte, values map[string]any) (err error) {
 func (r *references) Load(address string) (any, error) {
 	at, err := url.Parse(address)
 	if err != nil {
-		return nil, errors.New("this is no address")
+		return nil, errors.New("invalid URL")
 	}
 	switch at.Scheme {
 	case "urn": // to Helm they say nothing
@@ -112,7 +112,7 @@ func (r *references) Load(address string) (any, error) {
 	case "http", "https":
 		return r.fetch(address)
 	default:
-		return nil, errors.New("files outside of the schema are not read: put what it refers to into the schema itself")
+		return nil, errors.New("references to files outside of the schema are not supported: inline them in the schema")
 	}
 }
 

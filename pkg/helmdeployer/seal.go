@@ -16,7 +16,7 @@ import (
 )
 
 // ErrUnproven says that nothing but its own record says of a release that it is this agent's. It is left alone.
-var ErrUnproven = errors.New("only the record of a release says that it is this agent's")
+var ErrUnproven = errors.New("the agent cannot verify that it owns the release")
 
 // sealLength is how many hex digits of a seal are kept: as many as a label holds, and more than can be guessed.
 const sealLength = 32
@@ -47,7 +47,7 @@ func (s *seals) known(ctx context.Context) ([]byte, error) {
 func (s *seals) seal(ctx context.Context, namespace, name string, found *release.Release) string {
 	key, err := s.known(ctx)
 	if err != nil {
-		logrus.Warnf("The agent's key cannot be read, the record of release %s/%s counts as somebody else's: %v", namespace, name, err)
+		logrus.Warnf("The agent's key cannot be read; treating release %s/%s as unverified: %v", namespace, name, err)
 	}
 	if len(key) == 0 {
 		return ""

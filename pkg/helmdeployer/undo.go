@@ -19,7 +19,7 @@ import (
 )
 
 // errHalfway says that what a failed deployment changed could not be put back, which is tried again.
-var errHalfway = errors.New("what the failed deployment changed could not be put back")
+var errHalfway = errors.New("the failed deployment could not be rolled back")
 
 // isUndone says whether a deployment that fails is undone. The agent's own is not: it would end the agent.
 func (op *operation) isUndone() bool { return op.job.helm().Atomic && !op.job.Agent }
@@ -93,13 +93,13 @@ func (op *operation) undoInstall(failure error) error {
 // revision, which the next attempt upgrades.
 func (op *operation) undoTakeover(failure error) error {
 	if _, errs := op.client.DeleteWithPropagationPolicy(op.fresh, metav1.DeletePropagationBackground); len(errs) > 0 {
-		return errors.Join(failure, fmt.Errorf("removing what release %s has made: %w: %w", op.name, errHalfway, errors.Join(errs...)))
+		return errors.Join(failure, fmt.Errorf("removing the resources created by release %s: %w: %w", op.name, errHalfway, errors.Join(errs...)))
 	}
 	op.takesBack = len(op.others) > 0
 	if op.takesBack {
 		return failure
 	}
-	return fmt.Errorf("release %s failed, and has been uninstalled due to atomic being set, but for what was there before it: %w", op.name, failure)
+	return fmt.Errorf("release %s failed, and has been uninstalled due to atomic being set, except for pre-existing resources: %w", op.name, failure)
 }
 
 // takeBack applies again what the bundle has under another name, of which a failed attempt has changed and marked objects.
@@ -130,9 +130,9 @@ func (op *operation) takeBack(failure error) error {
 		}
 	}
 	if err := errors.Join(errs...); err != nil {
-		return errors.Join(failure, fmt.Errorf("release %s, which the bundle had before: %w: %w", op.name, errHalfway, err))
+		return errors.Join(failure, fmt.Errorf("the bundle's previous release %s: %w: %w", op.name, errHalfway, err))
 	}
-	return fmt.Errorf("release %s failed, and has been rolled back due to atomic being set, to what the bundle had before: %w", op.name, failure)
+	return fmt.Errorf("release %s failed, and has been rolled back due to atomic being set, to the bundle's previous release: %w", op.name, failure)
 }
 
 // strayOthers has what the other releases set in objects that are taken over go, where this one does not want it: a port

@@ -129,7 +129,7 @@ func TestAFailedInstallRemovesOnlyWhatItMade(t *testing.T) {
 			job := named("app", configMap("a", "two"), configMap("fresh", "two"), widget)
 			job.Options.Helm.TakeOwnership = name == "of people"
 			_, err := d.Deploy(t.Context(), job)
-			require.ErrorContains(t, err, "but for what was there before it")
+			require.ErrorContains(t, err, "except for pre-existing resources")
 			assert.True(t, IsRejected(err))
 			assert.False(t, IsFinal(err), "the cause is on the cluster")
 			require.True(t, w.has("ConfigMap", appNamespace, "a"))

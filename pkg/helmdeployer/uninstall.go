@@ -41,7 +41,7 @@ func (d *Deployer) Uninstall(ctx context.Context, bundleID string) error {
 			err = d.deleteNamespace(ctx, identity, release)
 		case release.DeleteNamespace:
 			logrus.WithField("release", release.Namespace+"/"+release.Name).
-				Warn("The namespace of this release is not removed: only its record says that it is ours")
+				Warn("Keeping the release's namespace: the agent cannot verify that it owns the release")
 		}
 		errs = append(errs, err)
 	}
@@ -148,7 +148,7 @@ func (d *Deployer) uninstall(ctx context.Context, release Deployed) (identity *c
 	uninstall.IgnoreNotFound, uninstall.Timeout = true, cluster.HookTimeout
 	uninstall.DeletionPropagation = "background"
 	if uninstall.DisableHooks = !known; uninstall.DisableHooks {
-		logrus.WithField("release", release.Namespace+"/"+release.Name).Warn("Hooks of this release are not run: only its record says that it is ours")
+		logrus.WithField("release", release.Namespace+"/"+release.Name).Warn("Skipping the release's hooks: the agent cannot verify that it owns the release")
 	}
 	defer d.dropLoaded(release)
 	if _, err := uninstall.Run(release.Name); err != nil {
@@ -167,7 +167,7 @@ func leftovers(client *cluster.Client, records *history.Records) (kube.ResourceL
 }
 
 func unproven(release Deployed) error {
-	return fmt.Errorf("release %s/%s, which calls itself bundle %.120q, stays: %w: is it not wanted any more, remove it with helm uninstall",
+	return fmt.Errorf("keeping release %s/%s, which claims to belong to bundle %.120q: %w: if it is no longer needed, remove it with helm uninstall",
 		release.Namespace, release.Name, release.BundleID, ErrUnproven)
 }
 
@@ -213,7 +213,7 @@ func (d *Deployer) deleteNamespace(ctx context.Context, identity *cluster.Identi
 	switch {
 	case apierrors.IsForbidden(err): // it would be the next time as well
 		logrus.WithField("release", release.Namespace+"/"+release.Name).
-			Warnf("The namespace of this release is not removed, its account may not do that: %v", err)
+			Warnf("Keeping the release's namespace: its ServiceAccount does not have permission to delete it: %v", err)
 	case err != nil && !apierrors.IsNotFound(err):
 		return fmt.Errorf("removing namespace %s: %w", namespace, err)
 	}

@@ -37,7 +37,7 @@ func values(ctx context.Context, client kubernetes.Interface, options fleet.Bund
 			}
 			if err != nil {
 				// The decoder's message repeats what it read.
-				return nil, fmt.Errorf("helm.valuesFrom[%d]: key %s of %s is no YAML mapping", i, source.key, source)
+				return nil, fmt.Errorf("helm.valuesFrom[%d]: key %s of %s is not a YAML mapping", i, source.key, source)
 			}
 			merged = userfile.MergeValues(merged, more)
 		}

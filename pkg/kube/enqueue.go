@@ -97,7 +97,7 @@ func Sweep[T metav1.Object](ctx context.Context, every time.Duration, list func(
 			}
 			all, err := list("", labels.Everything())
 			if err != nil {
-				logrus.Warnf("What is to be looked at again cannot be listed: %v", err)
+				logrus.Warnf("Failed to list objects to requeue: %v", err)
 				continue
 			}
 			for _, obj := range all {

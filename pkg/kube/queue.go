@@ -145,7 +145,7 @@ func (q *Queue) next(ctx context.Context, queue workqueue.TypedRateLimitingInter
 	}
 	if ctx.Err() == nil {
 		logrus.WithFields(logrus.Fields{"queue": q.name, "key": key, "failures": queue.NumRequeues(key) + 1}).
-			Warnf("work failed, it will be tried again: %v", err)
+			Warnf("Reconcile failed, retrying: %v", err)
 		queue.AddRateLimited(key)
 	}
 	return true

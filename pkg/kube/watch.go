@@ -94,7 +94,7 @@ func (w *watcher) tell(obj any, gone bool) {
 func (w *watcher) enqueueFor(namespace, name string, obj runtime.Object) {
 	keys, err := w.resolve(namespace, name, obj)
 	if err != nil {
-		logrus.WithField("watch", w.name).Errorf("Whom a change of %s/%s concerns could not be found out: %v", namespace, name, err)
+		logrus.WithField("watch", w.name).Errorf("Failed to find the objects affected by a change to %s/%s: %v", namespace, name, err)
 	}
 	for _, key := range keys {
 		if key.Name != "" {
@@ -119,7 +119,7 @@ func addHandler(ctx context.Context, name string, watched Watched, handler cache
 	}
 	context.AfterFunc(ctx, func() {
 		if err := informer.RemoveEventHandler(registration); err != nil {
-			logrus.WithField("watch", name).Warnf("A watch could not be ended: %v", err)
+			logrus.WithField("watch", name).Warnf("A watch could not be stopped: %v", err)
 		}
 	})
 }
@@ -171,7 +171,7 @@ func WatchPolicy(ctx, wait context.Context, clients kubernetes.Interface, name s
 	} {
 		registration, err := informer.AddEventHandler(anyChange{changed})
 		if err != nil {
-			logrus.Errorf("Changes of admission policy %s cannot be heard of: %v", name, err)
+			logrus.Errorf("Cannot watch admission policy %s: %v", name, err)
 			continue
 		}
 		heard = append(heard, registration.HasSynced)

@@ -65,7 +65,7 @@ func ParseBootstrap(data map[string][]byte) (Bootstrap, error) {
 // ParseValues reads the document that a registration token's secret holds under "values".
 func ParseValues(document []byte) (Bootstrap, error) {
 	if len(document) > maxValues {
-		return Bootstrap{}, fmt.Errorf("key %q has %d bytes, more than the %d that are read", KeyValues, len(document), maxValues)
+		return Bootstrap{}, fmt.Errorf("key %q has %d bytes; the limit is %d", KeyValues, len(document), maxValues)
 	}
 	var raw map[string]any
 	if err := userfile.Unmarshal(document, &raw); errors.Is(err, userfile.ErrTooLarge) {
@@ -113,15 +113,15 @@ func (b Bootstrap) Validate() error {
 	}
 	switch {
 	case b.Token == "":
-		errs = append(errs, fmt.Errorf("key %q is empty: take it from the secret of a ClusterRegistrationToken on the hub", KeyToken))
+		errs = append(errs, fmt.Errorf("key %q is empty: copy it from the secret of a ClusterRegistrationToken on the hub", KeyToken))
 	case len(b.Token) > maxToken:
-		errs = append(errs, fmt.Errorf("key %q has %d bytes, more than a token can have", KeyToken, len(b.Token)))
+		errs = append(errs, fmt.Errorf("key %q has %d bytes, which is too long for a token", KeyToken, len(b.Token)))
 	case !isPlain(b.Token):
-		errs = append(errs, fmt.Errorf("key %q has characters that no token has: was it encoded twice, or cut?", KeyToken))
+		errs = append(errs, fmt.Errorf("key %q contains characters that are invalid in a token: check whether it was truncated or encoded twice", KeyToken))
 	}
 	if b.TokenName != "" {
 		if problems := validation.IsDNS1123Subdomain(b.TokenName); len(problems) > 0 {
-			errs = append(errs, fmt.Errorf("key %q: %.80q is no name of a ClusterRegistrationToken: %s", KeyTokenName, b.TokenName, problems[0]))
+			errs = append(errs, fmt.Errorf("key %q: %.80q is not a valid ClusterRegistrationToken name: %s", KeyTokenName, b.TokenName, problems[0]))
 		}
 	}
 	return errors.Join(errs...)
@@ -129,7 +129,7 @@ func (b Bootstrap) Validate() error {
 
 func validateNamespace(key, value string) error {
 	if problems := validation.IsDNS1123Label(value); len(problems) > 0 {
-		return fmt.Errorf("key %q: %.80q is no namespace: %s", key, value, problems[0])
+		return fmt.Errorf("key %q: %.80q is not a valid namespace: %s", key, value, problems[0])
 	}
 	return nil
 }
@@ -141,7 +141,7 @@ func isPlain(s string) bool {
 
 func validateServerURL(raw string) error {
 	if raw == "" {
-		return fmt.Errorf("key %q is empty: give the hub's address, such as https://hub.example.com", KeyAPIServerURL)
+		return fmt.Errorf("key %q is empty: set it to the hub's address, such as https://hub.example.com", KeyAPIServerURL)
 	}
 	u, err := url.Parse(raw)
 	if err != nil || !isPlain(raw) {
@@ -159,7 +159,7 @@ func validateCA(ca []byte) error {
 	if utf8.Valid(ca) && strings.IndexFunc(string(ca), notInText) < 0 {
 		return nil
 	}
-	return fmt.Errorf("key %q has characters that no PEM text has: give the certificate as PEM, not as DER, and encode it once", KeyAPIServerCA)
+	return fmt.Errorf("key %q contains characters that are invalid in PEM: provide the certificate as PEM, not as DER, and encode it once", KeyAPIServerCA)
 }
 
 // notInText is what YAML cannot hold either.

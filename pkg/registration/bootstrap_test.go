@@ -91,20 +91,20 @@ func TestBootstrapErrorsNameTheKey(t *testing.T) {
 		{KeyAPIServerURL, "https://hub\x00.example.com", "cannot be read as a URL"},
 		{KeyAPIServerURL, "https://hub.example.com/\xff", "cannot be read as a URL"},
 		{KeyAPIServerURL, "https://hüb.example.com", "cannot be read as a URL"},
-		{KeyClusterNamespace, "", "is no namespace"},
-		{KeyClusterNamespace, "../kube-system", "is no namespace"},
-		{KeyClusterNamespace, "a.b", "is no namespace"},
-		{KeySystemRegistrationNamespace, "", "is no namespace"},
-		{KeySystemRegistrationNamespace, strings.Repeat("a", 5000), "is no namespace"},
+		{KeyClusterNamespace, "", "is not a valid namespace"},
+		{KeyClusterNamespace, "../kube-system", "is not a valid namespace"},
+		{KeyClusterNamespace, "a.b", "is not a valid namespace"},
+		{KeySystemRegistrationNamespace, "", "is not a valid namespace"},
+		{KeySystemRegistrationNamespace, strings.Repeat("a", 5000), "is not a valid namespace"},
 		{KeyToken, "", "is empty"},
 		{KeyToken, " \n", "is empty"},
-		{KeyToken, "hunter2 token", "no token has"},
-		{KeyToken, "hunter2\ntoken", "no token has"},
-		{KeyToken, "hunter2\xff", "no token has"},
-		{KeyToken, strings.Repeat("a", maxToken+1), "more than a token can have"},
+		{KeyToken, "hunter2 token", "invalid in a token"},
+		{KeyToken, "hunter2\ntoken", "invalid in a token"},
+		{KeyToken, "hunter2\xff", "invalid in a token"},
+		{KeyToken, strings.Repeat("a", maxToken+1), "too long for a token"},
 		{KeyAPIServerCA, "\x30\x82\x01\x0a\x02", "as PEM, not as DER"},
 		{KeyAPIServerCA, "-----BEGIN CERTIFICATE-----\n\xff", "as PEM, not as DER"},
-		{KeyTokenName, "a/b", "is no name of a ClusterRegistrationToken"},
+		{KeyTokenName, "a/b", "is not a valid ClusterRegistrationToken name"},
 	} {
 		data := testBootstrap().SecretData()
 		data[test.key] = []byte(test.value)
@@ -161,7 +161,7 @@ func TestUnreadableValues(t *testing.T) {
 		{"token: 5", `"token" is empty`},
 		{"internal: {systemNamespace: a/b}", `"internal.systemNamespace"`},
 		{"internal: text", `"token" is empty`},
-		{strings.Repeat("#", maxValues+1), "more than the"},
+		{strings.Repeat("#", maxValues+1), "the limit is"},
 	} {
 		_, err := ParseValues([]byte(test.document))
 		require.ErrorContains(t, err, test.problem, "%.40q", test.document)

@@ -49,7 +49,7 @@ func (c Clone) Annotation() string { return toJSON(c) }
 
 // Message says what is suspected of a Cluster and what ends it. It is bounded, whoever wrote the annotation.
 func (c Clone) Message(cluster *fleet.Cluster) string {
-	text := "two agents seem to use the one credential of this cluster"
+	text := "two agents appear to share this cluster's credential"
 	if c.Why != "" {
 		text += ": " + safetext.Printable(c.Why, 200)
 	}
@@ -60,6 +60,6 @@ func (c Clone) Message(cluster *fleet.Cluster) string {
 		}
 		text += " (" + strings.Join(shown, ", ") + ")"
 	}
-	return fmt.Sprintf("%s. Neither is given anything new. If one of them is a copy, end it, or revoke the cluster; then `fleet cluster approve %s -n %s`",
+	return fmt.Sprintf("%s. Updates to both are on hold. If one of them is a clone, stop it, or revoke the cluster; then run `fleet cluster approve %s -n %s`",
 		text, cluster.Name, cluster.Namespace)
 }

@@ -74,7 +74,7 @@ func ParseCredential(data map[string][]byte) (Credential, error) {
 	errs = append(errs, validateNamespace(KeyDeploymentNamespace, c.DeploymentNamespace))
 	errs = append(errs, validateNamespace(KeyClusterNamespace, c.ClusterNamespace))
 	if problems := validation.IsDNS1123Subdomain(c.ClusterName); len(problems) > 0 {
-		errs = append(errs, fmt.Errorf("key %q: %.80q is no name of a Cluster: %s", KeyClusterName, c.ClusterName, problems[0]))
+		errs = append(errs, fmt.Errorf("key %q: %.80q is not a valid Cluster name: %s", KeyClusterName, c.ClusterName, problems[0]))
 	}
 	if c.SystemNamespace != "" {
 		errs = append(errs, validateNamespace(KeySystemNamespace, c.SystemNamespace))
@@ -87,13 +87,13 @@ func (c Credential) validateToken() error {
 	case c.Token == "" && c.SealedToken == "":
 		return fmt.Errorf("the credential has neither %q nor %q", KeyToken, KeySealedToken)
 	case c.Token != "" && c.SealedToken != "":
-		return fmt.Errorf("the credential has both %q and %q; a sealed one leaves no other", KeyToken, KeySealedToken)
+		return fmt.Errorf("the credential has both %q and %q, which are mutually exclusive", KeyToken, KeySealedToken)
 	case c.SealedToken != "" && (c.HubUID == "" || !isPlain(c.HubUID)):
-		return fmt.Errorf("the credential is sealed and its key %q is no UID", KeyHubUID)
+		return fmt.Errorf("the credential is encrypted and its key %q is not a UID", KeyHubUID)
 	case len(c.Token) > maxToken || len(c.SealedToken) > maxSealed:
-		return fmt.Errorf("the credential is longer than a token can be")
+		return fmt.Errorf("the credential is too long for a token")
 	case !isPlain(c.Token):
-		return fmt.Errorf("key %q of the credential has characters that no token has", KeyToken)
+		return fmt.Errorf("key %q of the credential contains characters that are invalid in a token", KeyToken)
 	}
 	return nil
 }

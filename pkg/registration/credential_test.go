@@ -57,8 +57,8 @@ func TestCredentialErrorsNameTheKey(t *testing.T) {
 		{KeyClusterName, "a/b", KeyClusterName},
 		{KeySystemNamespace, "A", KeySystemNamespace},
 		{KeyToken, "", "has neither"},
-		{KeyToken, "secret\n", "no token has"},
-		{KeyToken, strings.Repeat("a", maxToken+1), "longer than a token"},
+		{KeyToken, "secret\n", "invalid in a token"},
+		{KeyToken, strings.Repeat("a", maxToken+1), "too long for a token"},
 		{KeySealedToken, "c2VhbGVk", "has both"},
 	} {
 		data := testCredential().Data()
@@ -71,7 +71,7 @@ func TestCredentialErrorsNameTheKey(t *testing.T) {
 		{KeyHubUID, "", KeyHubUID},
 		{KeyHubUID, "a b", KeyHubUID},
 		{KeySealedToken, "", "has neither"},
-		{KeySealedToken, strings.Repeat("a", maxSealed+1), "longer than a token"},
+		{KeySealedToken, strings.Repeat("a", maxSealed+1), "too long for a token"},
 	} {
 		data := sealedCredential().Data()
 		data[test.key] = []byte(test.value)

@@ -35,7 +35,7 @@ func PinOf(annotations map[string]string) (*Pin, error) {
 	}
 	var pin Pin
 	if err := json.Unmarshal([]byte(raw), &pin); err != nil || !pin.valid() {
-		return nil, fmt.Errorf("annotation %s cannot be read: restore it, or remove it to let the next request bind the cluster anew", names.IdentityAnnotation)
+		return nil, fmt.Errorf("annotation %s cannot be read: restore it, or remove it to bind the cluster to the next ClusterRegistration", names.IdentityAnnotation)
 	}
 	return &pin, nil
 }

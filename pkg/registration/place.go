@@ -36,7 +36,7 @@ func PlaceOf(annotations map[string]string) (Place, error) {
 	number, mark, marked := strings.Cut(raw, " ")
 	round, err := strconv.Atoi(number)
 	if err != nil || round < 0 || round > maxRound || marked && mark != revokedMark {
-		return Place{}, fmt.Errorf("annotation %s cannot be read: restore it, as the number of times that the cluster was readmitted", names.PlaceAnnotation)
+		return Place{}, fmt.Errorf("annotation %s cannot be read: set it to the number of times the cluster was readmitted", names.PlaceAnnotation)
 	}
 	return Place{Round: round, Revoked: marked}, nil
 }
@@ -64,7 +64,7 @@ func (p Place) Annotation() string {
 func RoundOf(ns *corev1.Namespace) (int, error) {
 	place, err := PlaceOf(ns.Annotations)
 	if err == nil && place.Revoked {
-		err = fmt.Errorf("namespace %s: annotation %s is no number", ns.Name, names.PlaceAnnotation)
+		err = fmt.Errorf("namespace %s: annotation %s is not a number", ns.Name, names.PlaceAnnotation)
 	}
 	return place.Round, err
 }

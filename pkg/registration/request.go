@@ -20,7 +20,7 @@ func Random(random io.Reader) (string, error) {
 	var buffer [randomLength]byte
 	for len(out) < randomLength {
 		if _, err := io.ReadFull(random, buffer[:]); err != nil {
-			return "", fmt.Errorf("reading randomness: %w", err)
+			return "", fmt.Errorf("generating random bytes: %w", err)
 		}
 		for _, b := range buffer {
 			if b < limit && len(out) < randomLength {

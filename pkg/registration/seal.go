@@ -61,22 +61,22 @@ func Seal(b Binding, token string) (string, error) {
 	}
 	pub, err := kem().NewPublicKey(raw)
 	if err != nil {
-		return "", fmt.Errorf("identity.publicKey is no X25519 key: %w", err)
+		return "", fmt.Errorf("identity.publicKey is not an X25519 key: %w", err)
 	}
 	sealed, err := hpke.Seal(pub, kdf(), aead(), b.info(), []byte(token))
 	if err != nil {
-		return "", fmt.Errorf("sealing to identity.publicKey: %w", err)
+		return "", fmt.Errorf("encrypting with identity.publicKey: %w", err)
 	}
 	return base64.StdEncoding.EncodeToString(sealed), nil
 }
 
 // ErrNotForUs says that a sealed credential was made for another key, or for another request than ours.
-var ErrNotForUs = errors.New("the credential was sealed for another key or another request")
+var ErrNotForUs = errors.New("the credential was encrypted for another key or another ClusterRegistration")
 
 // Open decrypts what Seal made. It fails with ErrNotForUs if the key or any part of the binding is another.
 func (id Identity) Open(b Binding, sealed string) (string, error) {
 	if len(sealed) > maxSealed {
-		return "", fmt.Errorf("key %q has %d bytes, more than a sealed token can have", KeySealedToken, len(sealed))
+		return "", fmt.Errorf("key %q has %d bytes, which is too long for an encrypted token", KeySealedToken, len(sealed))
 	}
 	ciphertext, err := base64.StdEncoding.DecodeString(sealed)
 	if err != nil {
@@ -102,11 +102,11 @@ type Identity struct {
 func NewIdentity() (Identity, error) {
 	priv, err := kem().GenerateKey()
 	if err != nil {
-		return Identity{}, fmt.Errorf("making the agent's key: %w", err)
+		return Identity{}, fmt.Errorf("generating the agent's key: %w", err)
 	}
 	raw, err := priv.Bytes()
 	if err != nil {
-		return Identity{}, fmt.Errorf("making the agent's key: %w", err)
+		return Identity{}, fmt.Errorf("generating the agent's key: %w", err)
 	}
 	return IdentityFrom(raw)
 }
@@ -151,7 +151,7 @@ func decodePublicKey(publicKey string) ([]byte, error) {
 		return nil, errors.New("identity.publicKey is not the base64 of an X25519 public key")
 	}
 	if !contributes(raw) {
-		return nil, errors.New("identity.publicKey is a point to which nothing can be sealed; make a key pair with crypto/hpke")
+		return nil, errors.New("identity.publicKey cannot be used for encryption; generate a key pair with crypto/hpke")
 	}
 	return raw, nil
 }

@@ -152,7 +152,7 @@ func TestPointsToWhichNothingCanBeSealedAreNoKeys(t *testing.T) {
 	one[0] = 1
 	for name, raw := range map[string][]byte{"zero": make([]byte, keyLength), "one": one} {
 		_, err := Fingerprint(base64.StdEncoding.EncodeToString(raw))
-		assert.ErrorContains(t, err, "nothing can be sealed", name)
+		assert.ErrorContains(t, err, "cannot be used for encryption", name)
 	}
 }
 

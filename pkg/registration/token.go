@@ -53,19 +53,19 @@ type rawClaims struct {
 // ParseClaims reads the claims of a JWT, of TokenRequest or of a token Secret.
 func ParseClaims(token string) (Claims, error) {
 	if len(token) > maxToken {
-		return Claims{}, fmt.Errorf("token has %d bytes, more than a service-account token can have", len(token))
+		return Claims{}, fmt.Errorf("token has %d bytes, which is too long for a ServiceAccount token", len(token))
 	}
 	parts := strings.Split(token, ".")
 	if len(parts) != 3 {
-		return Claims{}, errors.New("token is no JWT: it has not three parts")
+		return Claims{}, errors.New("token is not a JWT: it does not have three parts")
 	}
 	payload, err := base64.RawURLEncoding.DecodeString(parts[1])
 	if err != nil {
-		return Claims{}, errors.New("token is no JWT: its claims are not base64")
+		return Claims{}, errors.New("token is not a JWT: its claims are not base64")
 	}
 	var raw rawClaims
 	if err := json.Unmarshal(payload, &raw); err != nil {
-		return Claims{}, errors.New("token is no JWT: its claims are not JSON")
+		return Claims{}, errors.New("token is not a JWT: its claims are not JSON")
 	}
 	c := Claims{
 		Subject:    raw.Subject,
@@ -77,7 +77,7 @@ func ParseClaims(token string) (Claims, error) {
 		Expires:    fromUnix(raw.Expires),
 	}
 	if c.Subject == "" {
-		return Claims{}, errors.New("token names no subject")
+		return Claims{}, errors.New("token has no subject")
 	}
 	return c, nil
 }

@@ -33,5 +33,5 @@ func MarkUsed(status *fleet.ClusterRegistrationStatus, record fleet.CredentialRe
 // SetInUse says that nothing waits for the agent any more.
 func SetInUse(status *fleet.ClusterRegistrationStatus, now time.Time) {
 	conditions.SetCondition(&status.Conditions, fleet.RegistrationConditionCredentialReady, metav1.ConditionTrue, ReasonCredentialInUse,
-		"the agent uses the credential; nothing waits for it", now)
+		"the agent has fetched the credential and is using it", now)
 }

@@ -50,7 +50,7 @@ func ValidateRequest(req *fleet.ClusterRegistration) error {
 // ValidateClientID checks what tells clusters apart, spec.clientID of a Cluster and of a request.
 func ValidateClientID(id string) error {
 	if strings.TrimSpace(id) == "" {
-		return errors.New("spec.clientID is empty: it is the UID of the cluster's kube-system namespace, or what the agent's chart value clientID says")
+		return errors.New("spec.clientID is empty: it must be the UID of the cluster's kube-system namespace, or the agent's chart value clientID")
 	}
 	return validateText("spec.clientID", id, maxClientID)
 }
@@ -63,7 +63,7 @@ func validateMetadata(meta metav1.ObjectMeta) error {
 	}
 	for _, ref := range meta.OwnerReferences {
 		if gv, err := schema.ParseGroupVersion(ref.APIVersion); err != nil || gv.Group != fleet.SchemeGroupVersion.Group || ref.Kind != "Cluster" {
-			return fmt.Errorf("metadata.ownerReferences: a request belongs to its Cluster alone, not to a %.80q", ref.Kind)
+			return fmt.Errorf("metadata.ownerReferences: a ClusterRegistration can only be owned by its Cluster, not by a %.80q", ref.Kind)
 		}
 	}
 	size := 0
@@ -76,7 +76,7 @@ func validateMetadata(meta metav1.ObjectMeta) error {
 		}
 	}
 	if size > maxMetadataBytes {
-		return fmt.Errorf("metadata has labels and annotations of %d bytes, may have %d", size, maxMetadataBytes)
+		return fmt.Errorf("metadata has labels and annotations of %d bytes; the limit is %d", size, maxMetadataBytes)
 	}
 	return nil
 }
@@ -84,7 +84,7 @@ func validateMetadata(meta metav1.ObjectMeta) error {
 // validateText bounds an identifier of the agent's choice; it goes into conditions, logs and the keys of indexes.
 func validateText(field, value string, limit int) error {
 	if len(value) > limit {
-		return fmt.Errorf("%s has at least %d bytes, may have %d", field, len(value), limit)
+		return fmt.Errorf("%s has at least %d bytes; the limit is %d", field, len(value), limit)
 	}
 	if !isPlain(value) || strings.ContainsAny(value, `/\`) {
 		return fmt.Errorf("%s is %.80q: use ASCII letters, digits and punctuation without spaces and slashes", field, value)
@@ -95,14 +95,14 @@ func validateText(field, value string, limit int) error {
 // validateLabels names the first bad label in the order of the keys, so that the same request has the same error.
 func validateLabels(labels map[string]string) error {
 	if n := countLabels(labels); n > maxLabels {
-		return fmt.Errorf("spec.clusterLabels has at least %d entries, may have %d", n, maxLabels)
+		return fmt.Errorf("spec.clusterLabels has at least %d entries; the limit is %d", n, maxLabels)
 	}
 	for _, key := range slices.Sorted(maps.Keys(labels)) {
 		if problems := labelKeyProblems(key); len(problems) > 0 {
-			return fmt.Errorf("spec.clusterLabels: %.80q is no label key", key)
+			return fmt.Errorf("spec.clusterLabels: %.80q is not a valid label key", key)
 		}
 		if value := labels[key]; len(value) > validation.LabelValueMaxLength || len(validation.IsValidLabelValue(value)) > 0 {
-			return fmt.Errorf("spec.clusterLabels[%.80s]: %.80q is no label value", key, labels[key])
+			return fmt.Errorf("spec.clusterLabels[%.80s]: %.80q is not a valid label value", key, labels[key])
 		}
 	}
 	return nil
@@ -164,7 +164,7 @@ func validateAgent(agent *fleet.RegistrationAgent) error {
 			errs = append(errs, fmt.Errorf("spec.agent.options cannot be read: %w", err))
 		}
 		if len(raw) > maxAgentOptions {
-			errs = append(errs, fmt.Errorf("spec.agent.options has %d bytes, may have %d", len(raw), maxAgentOptions))
+			errs = append(errs, fmt.Errorf("spec.agent.options has %d bytes; the limit is %d", len(raw), maxAgentOptions))
 		}
 	}
 	return errors.Join(errs...)

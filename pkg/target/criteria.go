@@ -115,7 +115,7 @@ func (v verdict) String() string {
 		noCriteria:       "it has no criteria, and so matches no cluster",
 		otherName:        "clusterName is neither the cluster's name nor its label " + names.DisplayNameLabel,
 		otherLabels:      "clusterSelector does not match the cluster's labels",
-		otherGroup:       "the cluster is not in the group of clusterGroup",
+		otherGroup:       "the cluster is not in the group named by clusterGroup",
 		otherGroupLabels: "clusterGroupSelector does not match the labels of a group that the cluster is in",
 	}[v]
 }

@@ -99,9 +99,9 @@ func (e *Explanation) take(d decision) {
 func (e *Explanation) reason(d decision) string {
 	switch {
 	case e.Refusal != nil && e.Refusal.Quiet:
-		return "left as it is: " + e.Refusal.Err.Error()
+		return "left unchanged: " + e.Refusal.Err.Error()
 	case d.excluded != none:
-		return fmt.Sprintf("target %q matches, and says doNotDeploy", e.Excluded)
+		return fmt.Sprintf("target %q matches, but sets doNotDeploy", e.Excluded)
 	case len(e.Entries) == 0:
 		return "the bundle has no targets"
 	case d.target == none:
@@ -109,7 +109,7 @@ func (e *Explanation) reason(d decision) string {
 	case d.restricted:
 		return fmt.Sprintf("target %q matches, but none of spec.targetRestrictions does", e.Target)
 	case e.Refusal != nil:
-		return fmt.Sprintf("target %q matches, but the options cannot be made, so that nothing changes: %s: %v", e.Target, e.Refusal.Field, e.Refusal.Err)
+		return fmt.Sprintf("target %q matches, but its options cannot be computed, so nothing changes: %s: %v", e.Target, e.Refusal.Field, e.Refusal.Err)
 	}
 	for _, entry := range e.Entries {
 		if entry.DoNotDeploy && entry.Matches {

@@ -32,11 +32,11 @@ func TestTheReasonIsOneSentence(t *testing.T) {
 		"no targets": {bundle(), prod, "the bundle has no targets"},
 		"no match":   {bundle(to("x", selecting("env", "dev"), in(""))), prod, "no target matches the cluster"},
 		"shadowed":   {bundle(to("all", selecting(), in("x")), never("n", selecting())), prod, `target "all" matches; doNotDeploy on "n" is ignored because an earlier entry matches`},
-		"excluded":   {anyMatch(bundle(everyone(), never("not here", selecting("env", "prod")))), prod, `target "not here" matches, and says doNotDeploy`},
+		"excluded":   {anyMatch(bundle(everyone(), never("not here", selecting("env", "prod")))), prod, `target "not here" matches, but sets doNotDeploy`},
 		"restricted": {restricted, prod, `target "a" matches, but none of spec.targetRestrictions does`},
 		"customized": {onlyCustomized, prod, `no target matches the cluster; "c" does, but with spec.targetRestrictions it only customizes`},
-		"going":      {bundle(everyone()), going, "left as it is: the cluster is being deleted"},
-		"a template": {template, prod, `target "everyone" matches, but the options cannot be made, so that nothing changes: spec.helm.templateValues[a]: 1:3: at <fail "not here">: error calling fail: not here`},
+		"going":      {bundle(everyone()), going, "left unchanged: the cluster is being deleted"},
+		"a template": {template, prod, `target "everyone" matches, but its options cannot be computed, so nothing changes: spec.helm.templateValues[a]: 1:3: at <fail "not here">: error calling fail: not here`},
 		"unreadable": {broke, prod, `the bundle cannot be targeted: spec.targets[0].clusterSelector: "Near\x1b" is not a valid label selector operator`},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -95,7 +95,7 @@ func reserved(bundle *fleet.Bundle, cluster *fleet.Cluster) *fieldError {
 	case names.IsAgentBundle(bundle, cluster): // it has no values, whatever the cluster's name makes of its own
 		return nil
 	case bundle.Name == names.AgentBundle(cluster.Name):
-		return refuse("the bundle of its agent, which the hub makes")
+		return refuse("the agent bundle that the hub creates")
 	case bundle.Name == names.RenewedCredentialSecret:
 		return refuse("the credential of its agent")
 	}

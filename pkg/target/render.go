@@ -32,7 +32,7 @@ func (c *compiled) render(v *version, cluster *fleet.Cluster) (*fleet.HelmOption
 	if v.references {
 		if len(labels) == 0 {
 			// A cluster that has lost its labels must not get blanks instead of them.
-			return nil, &fieldError{field: valuesField, err: errors.New("the values refer to labels of the cluster, and it has none at all")}
+			return nil, &fieldError{field: valuesField, err: errors.New("the values refer to cluster labels, but the cluster has none")}
 		}
 		values, _ = resolved(values, labels).(map[string]any)
 		if text != "" {
@@ -124,17 +124,17 @@ func dictionary(from map[string]string) map[string]any {
 func (c *compiled) fillIn(text string, data map[string]any) (map[string]any, error) {
 	out, err := c.execute(text, data)
 	if syntax := (*sandbox.SyntaxError)(nil); errors.As(err, &syntax) {
-		return nil, fmt.Errorf("%w; if ${…} is not for Fleet to fill in, set helm.disablePreProcess", err)
+		return nil, fmt.Errorf("%w; if ${…} is not a Fleet template, set helm.disablePreProcess", err)
 	}
 	if err != nil {
 		return nil, err
 	}
 	values, err := readValues([]byte(out))
 	if err != nil {
-		return nil, fmt.Errorf("what the template gives: %w", err)
+		return nil, fmt.Errorf("template output: %w", err)
 	}
 	if values == nil {
-		return nil, errors.New("the template gives no values at all for this cluster")
+		return nil, errors.New("the template renders no values for this cluster")
 	}
 	return values, nil
 }

@@ -183,9 +183,9 @@ func (r *rollout) step(m, part int, using *int) {
 	most := max(r.max[part], 1)
 	switch {
 	case r.using >= r.plan.MaxUnavailable:
-		step.Wait = fmt.Sprintf("unavailable clusters: %d, of at most %d", r.using, r.plan.MaxUnavailable)
+		step.Wait = fmt.Sprintf("unavailable clusters: %d (limit %d)", r.using, r.plan.MaxUnavailable)
 	case *using >= most:
-		step.Wait = fmt.Sprintf("unavailable clusters of the partition %q: %d, of at most %d", r.partitions[part].name, *using, most)
+		step.Wait = fmt.Sprintf("unavailable clusters in partition %q: %d (limit %d)", r.partitions[part].name, *using, most)
 	default:
 		step.Promote = true
 		if !placement.Offline {
@@ -207,7 +207,7 @@ func (r *rollout) create(m int) bool {
 		return false
 	case r.plan.NewlyCreated >= r.maxNew:
 		r.plan.More = r.maxNew > 0
-		step.Wait = fmt.Sprintf("%d deployments are made at a time (maxNew)", r.maxNew)
+		step.Wait = fmt.Sprintf("%d BundleDeployments are created at a time (maxNew)", r.maxNew)
 		r.waits(step.Wait)
 		return false
 	}
@@ -218,7 +218,7 @@ func (r *rollout) create(m int) bool {
 
 // halt says what the partitions after this one wait for.
 func (r *rollout) halt(i int) {
-	wait := fmt.Sprintf("the partition %q comes first; clusters of it that are not up to date and ready: %d, of at most %d",
+	wait := fmt.Sprintf("partition %q is rolled out first; its clusters that are outdated or not ready: %d (limit %d)",
 		r.partitions[i].name, r.unfinished(i), r.max[i])
 	r.waits(wait)
 	for _, later := range r.partitions[i+1:] {

@@ -103,7 +103,7 @@ func TestAPartitionHasALimitOfItsOwn(t *testing.T) {
 		{Name: "careful", ClusterSelector: selecting(), MaxUnavailable: number(2)},
 	}}), fleetOf(6))
 	assert.Equal(t, 2, with(p, promoted))
-	assert.Equal(t, `unavailable clusters of the partition "careful": 2, of at most 2`, p.Wait)
+	assert.Equal(t, `unavailable clusters in partition "careful": 2 (limit 2)`, p.Wait)
 }
 
 func TestAPausedClusterDoesNotHoldItsPartitionUp(t *testing.T) {
@@ -134,7 +134,7 @@ func TestACanaryGoesFirst(t *testing.T) {
 	placements[2].Deployment = running(newID, false)
 	p = plan(t, b, placements)
 	assert.False(t, stepOf(p, "c00").Stage)
-	assert.Equal(t, `the partition "canary" comes first; clusters of it that are not up to date and ready: 1, of at most 0`, p.Wait)
+	assert.Equal(t, `partition "canary" is rolled out first; its clusters that are outdated or not ready: 1 (limit 0)`, p.Wait)
 
 	placements[2].Deployment = running(newID, true)
 	p = plan(t, b, placements)

@@ -119,11 +119,11 @@ func (j *judge) judge(bd *fleet.BundleDeployment) {
 func (j *judge) doubt(bd *fleet.BundleDeployment, owners []owner) string {
 	switch {
 	case !j.ours(bd):
-		return "its labels say that it is of another bundle"
+		return "its labels refer to another bundle"
 	case len(owners) == 0:
-		return "no cluster is known that has its namespace"
+		return "its namespace belongs to no known cluster"
 	case len(owners) > 1:
-		return fmt.Sprintf("more than one cluster says that its namespace is theirs: %s and %s", keyOf(owners[0].Cluster), keyOf(owners[1].Cluster))
+		return fmt.Sprintf("more than one cluster claims its namespace: %s and %s", keyOf(owners[0].Cluster), keyOf(owners[1].Cluster))
 	}
 	cluster := owners[0].Cluster
 	if why := leftAlone(cluster); why != nil {
@@ -133,7 +133,7 @@ func (j *judge) doubt(bd *fleet.BundleDeployment, owners []owner) string {
 		return "it is not certain whether its cluster is targeted: " + refusal.Field + ": " + refusal.Err.Error()
 	}
 	if recreated(bd, cluster) {
-		return "its cluster was created anew, without any labels: they may have been lost"
+		return "its cluster was recreated without any labels: they may have been lost"
 	}
 	return ""
 }

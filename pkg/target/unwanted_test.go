@@ -71,9 +71,9 @@ func TestInDoubtADeploymentStays(t *testing.T) {
 		change func(facts *Facts, c *fleet.Cluster, bd *fleet.BundleDeployment)
 		want   string
 	}{
-		"the list of clusters is empty":         {func(f *Facts, _ *fleet.Cluster, _ *fleet.BundleDeployment) { f.Clusters = nil }, "no cluster is known"},
-		"the cluster has no namespace any more": {func(_ *Facts, c *fleet.Cluster, _ *fleet.BundleDeployment) { c.Status.Namespace = "" }, "no cluster is known"},
-		"the cluster has another namespace":     {func(_ *Facts, c *fleet.Cluster, _ *fleet.BundleDeployment) { c.Status.Namespace = "other" }, "no cluster is known"},
+		"the list of clusters is empty":         {func(f *Facts, _ *fleet.Cluster, _ *fleet.BundleDeployment) { f.Clusters = nil }, "no known cluster"},
+		"the cluster has no namespace any more": {func(_ *Facts, c *fleet.Cluster, _ *fleet.BundleDeployment) { c.Status.Namespace = "" }, "no known cluster"},
+		"the cluster has another namespace":     {func(_ *Facts, c *fleet.Cluster, _ *fleet.BundleDeployment) { c.Status.Namespace = "other" }, "no known cluster"},
 		"two clusters have the namespace": {func(f *Facts, c *fleet.Cluster, _ *fleet.BundleDeployment) {
 			other := cluster("other")
 			other.Status.Namespace = c.Status.Namespace
@@ -96,13 +96,13 @@ func TestInDoubtADeploymentStays(t *testing.T) {
 		}, "spec.helm.templateValues[a]"},
 		"the cluster was made anew without labels": {func(_ *Facts, c *fleet.Cluster, _ *fleet.BundleDeployment) {
 			c.Labels, c.CreationTimestamp = nil, at(3)
-		}, "created anew, without any labels"},
-		"another bundle's": {func(_ *Facts, _ *fleet.Cluster, bd *fleet.BundleDeployment) { bd.Labels[fleet.BundleLabel] = "other" }, "of another bundle"},
+		}, "recreated without any labels"},
+		"another bundle's": {func(_ *Facts, _ *fleet.Cluster, bd *fleet.BundleDeployment) { bd.Labels[fleet.BundleLabel] = "other" }, "refer to another bundle"},
 		"another namespace's bundle": {func(_ *Facts, _ *fleet.Cluster, bd *fleet.BundleDeployment) {
 			bd.Labels[fleet.BundleNamespaceLabel] = "x"
-		}, "of another bundle"},
-		"without labels":  {func(_ *Facts, _ *fleet.Cluster, bd *fleet.BundleDeployment) { bd.Labels = nil }, "of another bundle"},
-		"of another name": {func(_ *Facts, _ *fleet.Cluster, bd *fleet.BundleDeployment) { bd.Name = "other" }, "of another bundle"},
+		}, "refer to another bundle"},
+		"without labels":  {func(_ *Facts, _ *fleet.Cluster, bd *fleet.BundleDeployment) { bd.Labels = nil }, "refer to another bundle"},
+		"of another name": {func(_ *Facts, _ *fleet.Cluster, bd *fleet.BundleDeployment) { bd.Name = "other" }, "refer to another bundle"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := cluster("dev", "env", "dev")
@@ -126,7 +126,7 @@ func TestAMappingThatIsWithdrawnTakesItsDeployments(t *testing.T) {
 	far := clusterIn("team-a", "far")
 	bd := deployed(far)
 	facts := Facts{Bundle: bundle(everyone()), Clusters: []*fleet.Cluster{cluster("near")}}
-	assert.Contains(t, judged(t, facts, bd), "no cluster is known")
+	assert.Contains(t, judged(t, facts, bd), "no known cluster")
 	assert.Equal(t, "removed", judged(t, facts, bd, far))
 	far.Spec.Revoked = true
 	assert.Contains(t, judged(t, facts, bd, far), "was revoked")

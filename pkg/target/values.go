@@ -19,7 +19,7 @@ const valuesKey = "values.yaml"
 
 // ErrValuesMissing says that a bundle's values are not there yet, or are not those that its valuesHash means. It passes when
 // they come: nothing is wrong with the bundle.
-var ErrValuesMissing = errors.New("the Secret with the bundle's values is missing or is not the one that valuesHash means")
+var ErrValuesMissing = errors.New("the Secret with the bundle's values is missing or does not match valuesHash")
 
 // ValuesHash is the digest of the data of a bundle's values Secret, as it stands in spec.valuesHash.
 func ValuesHash(data map[string][]byte) (string, error) {
@@ -87,7 +87,7 @@ func readValues(document []byte) (map[string]any, error) {
 	}
 	values, ok := value.(map[string]any)
 	if !ok {
-		return nil, fmt.Errorf("values must be a mapping, and this is a %s", kindOf(value))
+		return nil, fmt.Errorf("values must be a mapping, not a %s", kindOf(value))
 	}
 	return values, nil
 }
@@ -142,7 +142,7 @@ func kindOf(value any) string {
 	case string:
 		return "text"
 	case bool:
-		return "truth value"
+		return "boolean"
 	case nil:
 		return "null"
 	}

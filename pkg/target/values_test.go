@@ -65,10 +65,10 @@ func TestValuesAreMadeForTheCluster(t *testing.T) {
 func TestValuesThatCannotBeMadeSayWhy(t *testing.T) {
 	for given, want := range map[string]string{
 		"a: ${ .ClusterLabels.none }":      `at <.ClusterLabels.none>: map has no entry for key "none"`,
-		"a: $${VAR}":                       `function "VAR" not defined; if ${…} is not for Fleet to fill in, set helm.disablePreProcess`,
-		"a: ${ range 1000000000 }${ end }": "more work than one cluster may cause",
+		"a: $${VAR}":                       `function "VAR" not defined; if ${…} is not a Fleet template, set helm.disablePreProcess`,
+		"a: ${ range 1000000000 }${ end }": "exceeds the work limit per cluster",
 		"a: ${ now }":                      "the function now cannot be used in values",
-		"a: ${ print \"[\" }":              "what the template gives: reading YAML",
+		"a: ${ print \"[\" }":              "template output: reading YAML",
 		"${ fail \"not here\" }: x":        "not here",
 		"b: ${ $x := list 1 }${ range 100 }${ $x = list $x }${ end }${ toJson $x }": "nested more than 100 deep",
 	} {
@@ -113,17 +113,17 @@ func TestTemplateValuesReplaceValues(t *testing.T) {
 func TestNoBlanksAreRendered(t *testing.T) {
 	bare := cluster("bare")
 	_, err := rendered(t, withValues(t, "a: global.fleet.clusterLabels.env"), bare)
-	require.ErrorContains(t, err, "the values refer to labels of the cluster, and it has none at all")
+	require.ErrorContains(t, err, "the values refer to cluster labels, but the cluster has none")
 	_, err = rendered(t, withValues(t, "a: ${ .ClusterLabels.env }"), bare)
 	require.ErrorContains(t, err, `no entry for key "env"`)
 
 	for _, nothing := range []string{"${/* nothing */}", "${ if false }a: 1${ end }"} {
 		b := compile(Facts{Bundle: bundle()})
 		_, err := b.fillIn(nothing, templateData(bare, nil))
-		require.EqualError(t, err, "the template gives no values at all for this cluster")
+		require.EqualError(t, err, "the template renders no values for this cluster")
 	}
 	_, err = compile(Facts{Bundle: bundle()}).fillIn("${ list 1 2 | toJson }", templateData(bare, nil))
-	require.EqualError(t, err, "what the template gives: values must be a mapping, and this is a list")
+	require.EqualError(t, err, "template output: values must be a mapping, not a list")
 
 	got, err := rendered(t, withValues(t, "a: ${ .ClusterName }"), bare)
 	require.NoError(t, err)

@@ -408,8 +408,8 @@
 - name: a refusal does not tell to whose key a cluster is bound
   attacks: [4]
   file: pkg/controllers/clusterregistration/pin.go
-  find: 'is bound to another identity (annotation fleet.cattle.io/identity of the Cluster), the request brings %s; if it is the same cluster with a new agent, %s, else %s",'
-  replace: 'is bound to another identity (" + pinned.Fingerprint + "), the request brings %s; if it is the same cluster with a new agent, %s, else %s",'
+  find: 'is bound to another identity (annotation fleet.cattle.io/identity of the Cluster), but the ClusterRegistration has %s; if it is the same cluster with a new agent, run %s, otherwise %s",'
+  replace: 'is bound to another identity (" + pinned.Fingerprint + "), but the ClusterRegistration has %s; if it is the same cluster with a new agent, run %s, otherwise %s",'
 
 - name: the credentials of a chart follow no redirect to another server
   attacks: [18]

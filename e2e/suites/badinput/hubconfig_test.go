@@ -35,7 +35,7 @@ type hubRow struct {
 
 func hubRows() []hubRow {
 	const object, field = "ConfigMap cattle-fleet-system/fleet-controller", `key "config"`
-	kept := []string{"Configuration is not taken, what was in force stays", object, field}
+	kept := []string{"Ignoring the configuration and keeping the previous one", object, field}
 	set := func(key string, value any) func(map[string]any) {
 		return func(config map[string]any) { config[key] = value }
 	}
@@ -46,7 +46,7 @@ func hubRows() []hubRow {
 		{name: "an address that is a number", change: set("apiServerURL", 5), logged: append(kept, "apiServerURL")},
 		{name: "a CA that is no base64", change: set("apiServerCA", "-----BEGIN"), logged: append(kept, "base64")},
 		{name: "labels that are a list", change: set("bootstrap", []string{"a"}), logged: append(kept, "bootstrap")},
-		{name: "an empty document", document: " \n", logged: []string{"Configuration is not taken", field, "is empty", "is kept"}},
+		{name: "an empty document", document: " \n", logged: []string{"Ignoring the configuration", field, "is empty", "keeping the current configuration"}},
 		{name: "a bad duration", change: set("agentCheckinInterval", "1d"), logged: []string{"agentCheckinInterval", `"1d"`, "the default is used"}},
 		{name: "no address", change: set("apiServerURL", ""), reason: "NoServerURL", says: []string{"apiServerURL", "hub's configuration"}},
 		{name: "an address without scheme", change: set("apiServerURL", "hub.example.com"), reason: "InvalidServerURL", says: []string{"https://hub.example.com"}},
@@ -96,7 +96,7 @@ func TestAHubConfigurationThatCannotBeUsedIsNamedAndHeals(t *testing.T) {
 	t.Run("the ConfigMap is gone", func(t *testing.T) {
 		from := b.logged(t)
 		require.NoError(t, b.Hub.Kube.CoreV1().ConfigMaps(stage.SystemNamespace).Delete(t.Context(), names.ControllerConfigMap, metav1.DeleteOptions{}))
-		b.hubSaid(t, from, "Configuration is not taken", "the ConfigMap is missing", "is kept")
+		b.hubSaid(t, from, "Ignoring the configuration", "the ConfigMap is missing", "keeping the current configuration")
 		from = b.logged(t)
 		b.writeConfig(t, good)
 		b.hubSaid(t, from, "Configuration loaded")

@@ -148,7 +148,7 @@ func (b *bed) wrongWayRows(t *testing.T, s *strange) []row {
 		{name: "speaks-no-tls", spoil: to(s.plain), reason: "Unreachable", says: []string{"HTTPS"}},
 		{name: "a-web-page", spoil: to(s.html), reason: "ImportFailed"},
 		{name: "always-fails", spoil: to(s.failing), reason: "ImportFailed"},
-		{name: "redirects", spoil: to(s.moved), reason: "Unreachable", says: []string{"redirects", "name the address"}},
+		{name: "redirects", spoil: to(s.moved), reason: "Unreachable", says: []string{"redirects", "use the address"}},
 		{name: "lies", spoil: to(s.liar), reason: "ImportFailed", says: []string{"kube-system", "UID"}},
 		{name: "never-ends", spoil: to(s.endless), reason: "ImportFailed", says: []string{"larger than"}},
 		{name: "other-ca", spoil: kubeconfig(func(_ *config, c *cluster, _ *user) { c.CertificateAuthorityData = s.authority.Cert }), reason: "UntrustedCertificate", says: []string{"bad-kubeconfigs/other-ca", "CA"}},
@@ -161,7 +161,7 @@ func (b *bed) wrongWayRows(t *testing.T, s *strange) []row {
 	}
 	for i, r := range rows {
 		if r.reason == "Unreachable" || r.reason == "ImportFailed" {
-			rows[i].says = append(r.says, "bad-kubeconfigs/"+r.name, "tries again by itself")
+			rows[i].says = append(r.says, "bad-kubeconfigs/"+r.name, "retries automatically")
 		}
 	}
 	return rows

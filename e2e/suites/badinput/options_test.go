@@ -39,7 +39,7 @@ func optionRows() []row {
 	rows := []row{
 		option("namespace-in-capitals", func(s *fleet.ClusterSpec) { s.AgentNamespace = "Agents" }, "spec.agentNamespace", "Agents"),
 		option("long-namespace", func(s *fleet.ClusterSpec) { s.AgentNamespace = strings.Repeat("n", 253) }, "spec.agentNamespace", "63"),
-		option("reserved-variable", env(corev1.EnvVar{Name: "NAMESPACE", Value: marker}), "spec.agentEnvVars[NAMESPACE]", "take the variable out"),
+		option("reserved-variable", env(corev1.EnvVar{Name: "NAMESPACE", Value: marker}), "spec.agentEnvVars[NAMESPACE]", "remove the variable"),
 		option("variable-without-name", env(corev1.EnvVar{Value: marker}), "spec.agentEnvVars", "name"),
 		option("variable-with-equals", env(corev1.EnvVar{Name: "A=" + marker}), "spec.agentEnvVars", "name"),
 		option("variable-with-control", env(corev1.EnvVar{Name: "A", Value: "a\x1b" + marker}), "spec.agentEnvVars[A].value", "control character"),
@@ -70,7 +70,7 @@ func lateRows() []row {
 			s.AgentAffinity = &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{RequiredDuringSchedulingIgnoredDuringExecution: &corev1.NodeSelector{
 				NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchExpressions: []corev1.NodeSelectorRequirement{{Key: "k", Operator: "Sometimes"}}}},
 			}}}
-		}), reason: "ImportFailed", says: []string{"ffinity", "Sometimes", "bad-options/affinity", "tries again by itself"}, joins: true},
+		}), reason: "ImportFailed", says: []string{"ffinity", "Sometimes", "bad-options/affinity", "retries automatically"}, joins: true},
 	}
 }
 

@@ -45,8 +45,8 @@ func TestAClusterThatTheHubsOwnPolicyRefusesIsSaidOfItsRequest(t *testing.T) {
 	final, passing := asking(metav1.StatusReasonInvalid), asking(metav1.StatusReasonForbidden)
 	ask(final)
 	ask(passing)
-	b.granted(t, final, "invalid", corev1.ConditionFalse, "ClusterRefused", names.RegisteredCluster(final.Spec.ClientID), "house rule Invalid", "then delete the request")
-	b.granted(t, passing, "forbidden", corev1.ConditionFalse, "ClusterRefused", names.RegisteredCluster(passing.Spec.ClientID), "house rule Forbidden", "tries again by itself")
+	b.granted(t, final, "invalid", corev1.ConditionFalse, "ClusterRefused", names.RegisteredCluster(final.Spec.ClientID), "house rule Invalid", "then delete the ClusterRegistration")
+	b.granted(t, passing, "forbidden", corev1.ConditionFalse, "ClusterRefused", names.RegisteredCluster(passing.Spec.ClientID), "house rule Forbidden", "retries with backoff")
 	seen := b.observe().of("fleet-controller", func(r shim.Request) bool {
 		return r.Write() && r.Namespace == p.workspace && r.Resource == "clusterregistrations"
 	})

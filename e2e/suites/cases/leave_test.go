@@ -207,7 +207,7 @@ func TestAnAgentThatComesTooLateRemovesNothing(t *testing.T) {
 	kill()
 	l.deleteCluster(t, l.at.workspace, l.name)
 	l.awaitEnd(t)
-	assert.Contains(t, l.told(t), "the time for that ended")
+	assert.Contains(t, l.told(t), "the removal timed out")
 
 	late := l.agent(t, l.at, "agent-1")
 	await(t, "the agent hears that it is refused", func(context.Context) (bool, string, error) {

@@ -41,7 +41,7 @@ func TestWhereTokensAreShortAnAgentThatNobodyCanBringBackGetsACredentialWithoutA
 	require.Nil(t, alone.Status.Credential.Expires)
 	valid := stage.Condition(alone.Status.Conditions, fleet.ClusterConditionCredentialValid)
 	require.NotNil(t, valid)
-	require.Contains(t, valid.Message, "it has no end")
+	require.Contains(t, valid.Message, "the credential does not expire")
 	require.Equal(t, registration.TypeTokenRequest, managed.Status.Credential.Type)
 	require.WithinDuration(t, time.Now().Add(2*time.Hour), managed.Status.Credential.Expires.Time, patience)
 

@@ -54,7 +54,7 @@ func TestEmptyContentAndEmptyRenderTakeNothingAway(t *testing.T) {
 	b.change(t, name, helmValue("none"))
 	b.awaitBundle(t, name, "says that it is empty", func(bundle *fleet.Bundle) bool {
 		ready := stage.Condition(bundle.Status.Conditions, "Ready")
-		return ready != nil && strings.Contains(ready.Message, "renders to nothing")
+		return ready != nil && strings.Contains(ready.Message, "renders no objects")
 	})
 	b.awaitIntact(t, one, name, uid)
 }

@@ -54,7 +54,7 @@ func TestABundleBeyondHelmsRecordIsRefusedWithAReason(t *testing.T) {
 	bundle.Spec.Resources = append(bundle.Spec.Resources, configMap("small", "x"))
 	b.create(t, bundle)
 	seen := b.awaitBundle(t, bundle.Name, "says what is too large", saysTooLarge)
-	require.Contains(t, stage.Condition(seen.Status.Conditions, "Ready").Message, "the record of the release takes")
+	require.Contains(t, stage.Condition(seen.Status.Conditions, "Ready").Message, "the release Secret needs")
 	b.awaitQuiet(t)
 	require.Zero(t, len(b.releases(t, one, bundle.Name)))
 	for name := range values {
@@ -107,5 +107,6 @@ func saysTooLarge(bundle *fleet.Bundle) bool {
 		return false
 	}
 	message := strings.ToLower(ready.Message)
-	return strings.Contains(message, "too large") || strings.Contains(message, "too long") || strings.Contains(message, "at most")
+	return strings.Contains(message, "too large") || strings.Contains(message, "too long") || strings.Contains(message, "at most") ||
+		strings.Contains(message, "(limit ")
 }

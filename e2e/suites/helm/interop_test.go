@@ -166,7 +166,7 @@ spec:
 
 	job.Files[1] = file("m1.yaml", claim("ReadWriteMany"))
 	_, err = b.Deploy(b.ctx(), job)
-	require.ErrorContains(t, err, `PersistentVolumeClaim "web" is not removed and made again, although force is set`)
+	require.ErrorContains(t, err, `PersistentVolumeClaim "web" is not recreated, although force is set`)
 	kept, err := b.Kube.CoreV1().PersistentVolumeClaims(b.namespace).Get(b.ctx(), "web", metav1.GetOptions{})
 	require.NoError(t, err)
 	assert.Nil(t, kept.DeletionTimestamp)

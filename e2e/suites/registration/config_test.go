@@ -116,7 +116,7 @@ func (m *mover) writes(t *testing.T) count.Counts {
 // What the hub says of a configuration, once for each version of the ConfigMap.
 const (
 	loaded  = "Configuration loaded"
-	ignored = "Configuration is not taken"
+	ignored = "Ignoring the configuration"
 )
 
 // configure changes keys of the hub's configuration and waits until the hub has taken it.

@@ -55,7 +55,7 @@ func TestANewImageReachesAllAgentsInWaves(t *testing.T) {
 		require.Equal(t, "rancher/fleet-agent:next", d.Spec.Template.Spec.Containers[0].Image)
 	}
 	offline.awaitUpgraded(t, "waits for the agent", func(status, reason, message string) bool {
-		return status == "Unknown" && reason == "Waiting" && strings.Contains(message, "waits for the agent to connect")
+		return status == "Unknown" && reason == "Waiting" && strings.Contains(message, "waiting for the agent to connect")
 	})
 	offline.scale(t, 1)
 	after := offline.settle(t, "caught up", func(now state) bool { return now.generation != states[offline].generation })

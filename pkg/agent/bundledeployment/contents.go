@@ -29,7 +29,7 @@ func (p *pass) files(ctx context.Context) ([]content.File, error) {
 		return nil, &notTakenOn{fmt.Sprintf("content %s: %v", manifest.ID(), err)}
 	}
 	if len(unpacked) == 0 && !isRemoteChart(p.bd.Spec.Options) {
-		return nil, &notTakenOn{fmt.Sprintf("content %s holds no resources: nothing is deployed, and nothing is removed. Pause or delete the bundle instead", manifest.ID())}
+		return nil, &notTakenOn{fmt.Sprintf("content %s has no resources: nothing is deployed or removed. Pause or delete the bundle instead", manifest.ID())}
 	}
 	return unpacked, nil
 }
@@ -67,7 +67,7 @@ func (p *pass) chartAccess(ctx context.Context) (helmdeployer.ChartAccess, error
 	}
 	secret, err := p.session.Secret(ctx, p.bd.Namespace, o.SecretName)
 	if err != nil {
-		return access, &fromHub{fmt.Errorf("Secret %s/%s with the access to the chart: %w", p.bd.Namespace, o.SecretName, err)}
+		return access, &fromHub{fmt.Errorf("reading chart credentials from Secret %s/%s: %w", p.bd.Namespace, o.SecretName, err)}
 	}
 	access.Username = string(secret.Data[corev1.BasicAuthUsernameKey])
 	access.Password = string(secret.Data[corev1.BasicAuthPasswordKey])
@@ -109,7 +109,7 @@ func (c *contents) get(ctx context.Context, from Hub, name string) (*fleet.Conte
 		return nil, fmt.Errorf("content %s: %w", name, err)
 	}
 	if found.Name != name {
-		return nil, fmt.Errorf("content %s: the hub answered with another one", name)
+		return nil, fmt.Errorf("content %s: the hub returned a different Content", name)
 	}
 	c.keep(found)
 	return found, nil

@@ -83,7 +83,7 @@ func (p *pass) copyOne(ctx context.Context, client kubernetes.Interface, namespa
 			return false, &fromHub{err}
 		}
 		if strings.HasPrefix(string(source.Type), names.Prefix) { // another bundle's values, or the agent's credential
-			return false, &notTakenOn{fmt.Sprintf("downstreamResources: Secret %s is Fleet's own, of type %.80q", resource.Name, source.Type)}
+			return false, &notTakenOn{fmt.Sprintf("downstreamResources: Secret %s is internal to Fleet (type %.80q)", resource.Name, source.Type)}
 		}
 		return copySecret(ctx, client, &corev1.Secret{
 			ObjectMeta: copiedMeta(source.ObjectMeta, namespace, p.bd.Name), Type: source.Type, Data: source.Data,
@@ -128,7 +128,7 @@ func takeOver(kind string, have, want *metav1.ObjectMeta, sameData bool) (change
 	case owner == "" && sameData:
 		return false, nil
 	case owner == "":
-		return false, fmt.Errorf("%s %s/%s exists with other data and is not a copy that Fleet made: rename one of them, or remove it",
+		return false, fmt.Errorf("%s %s/%s exists with different data and is not a copy created by Fleet: rename one of them, or delete it",
 			kind, have.Namespace, have.Name)
 	}
 	want.Labels[fleet.BundleDeploymentOwnershipLabel] = owner

@@ -75,7 +75,7 @@ func TestWhatIsNoCopyIsNeverChanged(t *testing.T) {
 	w.putSource("one")
 	w.put("app", copies)
 	w.becomes("app", "says so", func(s fleet.BundleDeploymentStatus) bool { return conditionOf(s, "Deployed") != "" })
-	assert.Contains(t, conditionOf(w.get("app").Status, "Deployed"), "Secret apps/shared exists with other data")
+	assert.Contains(t, conditionOf(w.get("app").Status, "Deployed"), "Secret apps/shared exists with different data")
 	secret, err := w.copied()
 	require.NoError(t, err)
 	assert.Equal(t, own.Data, secret.Data)
@@ -126,7 +126,7 @@ func TestASecretOfFleetsOwnIsNotCopied(t *testing.T) {
 	})
 	w.put("app", copies)
 	w.becomes("app", "says so", func(s fleet.BundleDeploymentStatus) bool {
-		return strings.Contains(conditionOf(s, "Deployed"), "Secret shared is Fleet's own")
+		return strings.Contains(conditionOf(s, "Deployed"), "Secret shared is internal to Fleet")
 	})
 	_, err := w.copied()
 	assert.True(t, apierrors.IsNotFound(err))

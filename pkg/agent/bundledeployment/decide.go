@@ -19,9 +19,9 @@ func hold(bd *fleet.BundleDeployment) string {
 	case bd.Spec.OffSchedule:
 		return "it is outside its schedule"
 	case bd.Spec.WaitingForValues:
-		return "the hub has not got its values"
+		return "its Helm values are missing on the hub"
 	case bd.Spec.DeploymentID == "":
-		return "it has not been its turn in the rollout"
+		return "the rollout has not reached it yet"
 	}
 	return ""
 }

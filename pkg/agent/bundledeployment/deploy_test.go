@@ -158,7 +158,7 @@ func TestAnEmptyBundleRemovesNothing(t *testing.T) {
 	w.hub.Put(contentKind, object)
 	w.edit("app", func(bd *fleet.BundleDeployment) { bd.Spec.DeploymentID = empty.ID() + ":x" })
 	w.becomes("app", "says so", func(s fleet.BundleDeploymentStatus) bool { return conditionOf(s, "Deployed") != "True " })
-	assert.Contains(t, conditionOf(w.get("app").Status, "Deployed"), "holds no resources")
+	assert.Contains(t, conditionOf(w.get("app").Status, "Deployed"), "has no resources")
 	assert.Len(t, w.deployer.jobsOf("app"), 1)
 }
 

@@ -51,7 +51,7 @@ func (r *Reconciler) guarded(ctx context.Context, name string, limit time.Durati
 	default:
 	}
 	r.Metrics.Stuck()
-	return fmt.Errorf("a call of Helm that began at %s does not end: the bundle is left alone until it does", stamp(began))
+	return fmt.Errorf("a Helm operation started at %s is stuck: the bundle is not reconciled until it finishes", stamp(began))
 }
 
 // maxPanic bounds what is told of a panic: it may have words of a chart in it.
@@ -64,7 +64,7 @@ func safely(ctx context.Context, name string, call func(ctx context.Context) err
 		if r := recover(); r != nil {
 			said := safetext.Printable(fmt.Sprint(r), maxPanic)
 			logrus.WithField("bundledeployment", name).Errorf("panic: %s\n%s", said, debug.Stack())
-			err = fmt.Errorf("bundle %s: a call of Helm ended in a panic, which is a fault of it or of this agent: %s", name, said)
+			err = fmt.Errorf("bundle %s: panic in a Helm operation (a bug in Helm or the agent): %s", name, said)
 		}
 	}()
 	return call(ctx)
@@ -91,7 +91,7 @@ func (p *pass) guard(ctx context.Context, limit time.Duration, call func(ctx con
 func (r *Reconciler) busy(name string) (err error) {
 	r.memory.about(name, func(n *note) {
 		if !n.busy.IsZero() {
-			err = fmt.Errorf("a call of Helm that began at %s is still under way", stamp(n.busy))
+			err = fmt.Errorf("a Helm operation started at %s is still in progress", stamp(n.busy))
 		}
 	})
 	return err

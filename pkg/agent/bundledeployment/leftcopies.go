@@ -31,7 +31,7 @@ func (p *pass) dropLeft(ctx context.Context) error {
 		err = p.dropUnwanted(ctx)
 	}
 	if err != nil {
-		return fmt.Errorf("copies that are not wanted any more: %w", err)
+		return fmt.Errorf("pruning unused copies: %w", err)
 	}
 	p.memory.about(p.bd.Name, func(n *note) { n.cleared = version })
 	return nil
@@ -49,15 +49,15 @@ func (p *pass) dropUnwanted(ctx context.Context) error {
 	live, err := p.session.Deployment(ctx, p.bd.Namespace, p.bd.Name)
 	switch {
 	case err != nil:
-		return fmt.Errorf("whether the hub still wants this version: %w", err)
+		return fmt.Errorf("checking the desired version on the hub: %w", err)
 	case live.UID != p.bd.UID || live.Spec.DeploymentID != p.bd.Spec.DeploymentID:
-		return fmt.Errorf("BundleDeployment %s/%s is another by now, the watch is behind", p.bd.Namespace, p.bd.Name)
+		return fmt.Errorf("BundleDeployment %s/%s has changed; the cache is stale", p.bd.Namespace, p.bd.Name)
 	}
 	for _, c := range copies {
 		if err := p.dropCopy(ctx, p.session, c.kind, c.meta); err != nil {
 			return err
 		}
-		p.log.Infof("The copy of %s %s/%s is not wanted any more", c.kind, c.meta.Namespace, c.meta.Name)
+		p.log.Infof("Pruning the unused copy of %s %s/%s", c.kind, c.meta.Namespace, c.meta.Name)
 	}
 	return nil
 }

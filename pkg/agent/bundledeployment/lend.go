@@ -63,7 +63,7 @@ func (p *pass) mayBegin(o fleet.BundleDeploymentOptions) error {
 	if !waits || isAgent(p.bd, p.session) || !p.lent.hold(p.bd.Name) {
 		return nil
 	}
-	return &waitsTurn{fmt.Sprintf("waits for its turn: %d bundles wait for their objects or hooks already (helm.timeoutSeconds, helm.atomic)", p.lent.most)}
+	return &waitsTurn{fmt.Sprintf("queued: %d bundles are already waiting for their resources or hooks (helm.timeoutSeconds, helm.atomic)", p.lent.most)}
 }
 
 // lender has another work in place of a call of the deployer while that only waits, longer than a moment.

@@ -71,7 +71,7 @@ func TestOfVeryManyThatWaitSomeTakeTurns(t *testing.T) {
 	names := w.thatWait(lentTo+2, withTimeout)
 	waits := func() (number int) {
 		for _, name := range names {
-			if strings.Contains(conditionOf(w.get(name).Status, "Deployed"), "waits for its turn: 4 bundles wait") {
+			if strings.Contains(conditionOf(w.get(name).Status, "Deployed"), "queued: 4 bundles are already waiting") {
 				number++
 			}
 		}

@@ -57,7 +57,7 @@ func (l *local) impersonating(account string) (kubernetes.Interface, error) {
 	cfg.Impersonate.UserName = names.AccountUser(l.namespace, account)
 	client, err := kubernetes.NewForConfig(cfg)
 	if err != nil {
-		return nil, fmt.Errorf("acting as service account %s/%s: %w", l.namespace, account, err)
+		return nil, fmt.Errorf("impersonating service account %s/%s: %w", l.namespace, account, err)
 	}
 	l.as[account] = client
 	return client, nil

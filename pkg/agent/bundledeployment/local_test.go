@@ -44,5 +44,5 @@ func TestCopiesAreMadeOnBehalfOfTheServiceAccount(t *testing.T) {
 	assert.Equal(t, "system:serviceaccount:cattle-fleet-system:fleet-default", ask(l, ""))
 	assert.Equal(t, "system:serviceaccount:cattle-fleet-system:deployer", ask(l, "deployer"))
 	_, err = l.As(t.Context(), "fleet-agent")
-	assert.ErrorContains(t, err, "is Fleet's own")
+	assert.ErrorContains(t, err, "is reserved for Fleet")
 }

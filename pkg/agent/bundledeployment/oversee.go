@@ -52,7 +52,7 @@ func (p *pass) judge(ctx context.Context, afresh bool) (drift.Result, error) {
 		if !isQuiet(err, p.failures) {
 			notObserved(&p.status, err.Error(), p.Clock.Now())
 		}
-		return found, fmt.Errorf("looking at release %s: %w", p.release.ID, err)
+		return found, fmt.Errorf("checking release %s: %w", p.release.ID, err)
 	}
 	observed(&p.status, found, p.Clock.Now())
 	if found.Unwatched {
@@ -102,8 +102,8 @@ func (p *pass) previous(ctx context.Context) []*unstructured.Unstructured {
 type way string
 
 const (
-	leaveAlone  way = "left alone"
-	deployAgain way = "deployed again"
+	leaveAlone  way = "left unchanged"
+	deployAgain way = "redeployed"
 	correct     way = "corrected"
 )
 
@@ -142,7 +142,7 @@ func (p *pass) amend(ctx context.Context, found drift.Result) error {
 		p.again(p.bd.Name, wait)
 		return nil
 	}
-	p.log.WithField("objects", namesOf(found.ModifiedStatus)).Infof("Others changed the release, it is %s", how)
+	p.log.WithField("objects", namesOf(found.ModifiedStatus)).Infof("Drift detected; the release will be %s", how)
 	if how == deployAgain {
 		err = p.failed(p.deploy(ctx))
 	} else {
@@ -166,7 +166,7 @@ func (p *pass) isRecorded(ctx context.Context, found drift.Result) (bool, error)
 	}
 	recorded, err := p.Deployer.Recorded(ctx, p.release.ID)
 	if err != nil {
-		return false, fmt.Errorf("whether release %s is still recorded: %w", p.release.ID, err)
+		return false, fmt.Errorf("checking whether release %s still exists: %w", p.release.ID, err)
 	}
 	return recorded, nil
 }
@@ -196,7 +196,7 @@ func (p *pass) correct(ctx context.Context, found drift.Result) error {
 		p.log.WithField("release", release.ID).Info("Drift corrected")
 		return nil
 	case errors.Is(err, helmdeployer.ErrForeign):
-		p.log.Warnf("The release is deployed again: %v", err)
+		p.log.Warnf("Redeploying the release: %v", err)
 		return p.failed(p.deploy(ctx))
 	case errors.Is(err, helmdeployer.ErrNoRelease):
 		return err // the next pass finds it missing, and deploys

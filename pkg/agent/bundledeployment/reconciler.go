@@ -127,7 +127,7 @@ func (r *Reconciler) reconcile(ctx context.Context, name string) error {
 	if reason := hold(bd); reason != "" {
 		r.Monitor.Forget(name)
 		r.waiting.done(name)
-		log.Debugf("Nothing is done: %s", reason)
+		log.Debugf("Skipping the BundleDeployment: %s", reason)
 		return nil
 	}
 	p := &pass{Reconciler: r, session: session, bd: bd, known: known, status: *known.DeepCopy(), log: log}

@@ -55,7 +55,7 @@ func (r *Reconciler) remove(ctx context.Context, session *attached, name string,
 	r.removing(session)
 	if err := r.takeAway(ctx, session, name, deciding, log); err != nil {
 		r.Metrics.Removed(metrics.RemoveFailed)
-		return fmt.Errorf("removing what was deployed for %s: %w", name, err)
+		return fmt.Errorf("removing the resources of %s: %w", name, err)
 	}
 	r.memory.drop(name)
 	r.removed(ctx, session)
@@ -83,7 +83,7 @@ func (r *Reconciler) deciding(ctx context.Context, releases []helmdeployer.Deplo
 	for _, release := range releases {
 		ok, err := r.Deployer.Proven(ctx, release)
 		if err != nil {
-			return nil, fmt.Errorf("whether release %s/%s is this agent's: %w", release.Namespace, release.Name, err)
+			return nil, fmt.Errorf("checking whether this agent owns release %s/%s: %w", release.Namespace, release.Name, err)
 		}
 		if ok {
 			proven = append(proven, release)
@@ -103,14 +103,14 @@ func (r *Reconciler) isForeign(ctx context.Context, session *attached, name stri
 	}
 	origin, err := session.Origin(ctx, session.Namespace)
 	if err != nil {
-		return false, fmt.Errorf("what was deployed for %s is kept: %w", name, err)
+		return false, fmt.Errorf("keeping the resources of %s: %w", name, err)
 	}
 	if origin == "" || !slices.ContainsFunc(releases, func(d helmdeployer.Deployed) bool { return d.Origin != "" && d.Origin != origin }) {
 		return false, nil
 	}
 	r.memory.about(name, func(n *note) {
 		if !n.foreign {
-			log.Info("Deployed for another hub, or for a Cluster that is gone: it stays")
+			log.Info("Keeping a release that was deployed for another hub or a deleted Cluster")
 		}
 		n.foreign = true
 	})
@@ -141,12 +141,12 @@ func isGone(ctx context.Context, session *attached, name string) error {
 	_, err := session.Deployment(ctx, session.Namespace, name)
 	switch {
 	case err == nil:
-		return fmt.Errorf("BundleDeployment %s/%s is there, the watch is behind", session.Namespace, name)
+		return fmt.Errorf("BundleDeployment %s/%s still exists; the cache is stale", session.Namespace, name)
 	case !hub.IsGone(err, fleet.BundleDeploymentResourceName, name):
-		return fmt.Errorf("whether BundleDeployment %s/%s is gone: %w", session.Namespace, name, err)
+		return fmt.Errorf("checking whether BundleDeployment %s/%s was deleted: %w", session.Namespace, name, err)
 	}
 	if err := session.Keeps(ctx, session.Namespace); err != nil {
-		return fmt.Errorf("BundleDeployment %s/%s is missing, and what was deployed is kept: %w", session.Namespace, name, err)
+		return fmt.Errorf("BundleDeployment %s/%s is missing; keeping its resources: %w", session.Namespace, name, err)
 	}
 	return nil
 }
@@ -160,14 +160,14 @@ func (r *Reconciler) takeAway(ctx context.Context, session *attached, name strin
 	if len(releases) > 0 {
 		result, call, what := metrics.RemoveDone, r.Deployer.Uninstall, "Uninstalled"
 		if agent || !slices.ContainsFunc(releases, goes) {
-			result, call, what = metrics.RemoveForgotten, r.Deployer.Forget, "Forgotten, its resources stay"
+			result, call, what = metrics.RemoveForgotten, r.Deployer.Forget, "Stopped managing the release and kept its resources"
 		}
 		err := r.guarded(ctx, name, r.Pace.Stuck, func(ctx context.Context) error {
 			return r.withHandover(ctx, session, name, func(ctx context.Context) error { return call(ctx, name) })
 		})
 		switch {
 		case errors.Is(err, helmdeployer.ErrUnproven): // it may be anybody's, and its record anybody's work
-			log.Warnf("Not all is removed: %v", err)
+			log.Warnf("Removal is incomplete: %v", err)
 		case err != nil:
 			return err
 		default:

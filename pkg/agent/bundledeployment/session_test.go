@@ -158,7 +158,7 @@ func TestACallThatHangsIsGivenUpWaitingFor(t *testing.T) {
 	w.put("app")
 	w.isDeployed("app")
 	w.becomes("stuck", "says so", func(s fleet.BundleDeploymentStatus) bool { return conditionOf(s, "Deployed") != "" })
-	assert.Contains(t, conditionOf(w.get("stuck").Status, "Deployed"), "a call of Helm that began at ")
+	assert.Contains(t, conditionOf(w.get("stuck").Status, "Deployed"), "a Helm operation started at ")
 	w.never("called twice at once", func() bool { return len(w.deployer.jobsOf("stuck")) > 1 })
 	w.deployer.with(func() { delete(w.deployer.hangs, "stuck") })
 	w.deployer.release()

@@ -53,7 +53,7 @@ func readValues(data map[string][]byte, hash string) (*fleet.GenericMap, error) 
 	values := &fleet.GenericMap{}
 	if err := json.Unmarshal(data[keyValues], values); err != nil {
 		// The decoder may quote what it stumbled over.
-		return nil, errors.New("key values is no JSON object")
+		return nil, errors.New("key values is not a JSON object")
 	}
 	return values, nil
 }

@@ -96,7 +96,7 @@ func (k *kindWatch) fails(err error) {
 	k.all.lock.Unlock()
 	log := logrus.WithError(err).WithField("kind", k.kind.String())
 	if first {
-		log.Warn("Objects of this kind cannot be watched: what others change is not noticed until they can")
+		log.Warn("Cannot watch this kind; drift is not detected until the watch recovers")
 		return
 	}
 	log.Debug("Objects of this kind still cannot be watched")

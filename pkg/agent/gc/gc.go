@@ -44,7 +44,7 @@ func Run(ctx context.Context, c Config) {
 	for ctx.Err() == nil {
 		pause := c.pause(ctx)
 		if err := c.once(ctx); err != nil && ctx.Err() == nil {
-			logrus.Warnf("What is deployed here cannot be listed, trying again: %v", err)
+			logrus.Warnf("Failed to list deployed bundles, retrying: %v", err)
 			pause = min(pause, trouble.Next())
 		} else {
 			trouble.Reset()
@@ -87,7 +87,7 @@ func (c Config) once(ctx context.Context) error {
 	slices.Sort(names)
 	unknown, ok := c.Unknown(slices.Compact(names))
 	if ok && len(unknown) > 0 {
-		logrus.Infof("%d bundles are deployed here that the hub does not seem to have: it is asked", len(unknown))
+		logrus.Infof("Found %d deployed bundles that may be orphaned; checking with the hub", len(unknown))
 		c.Look(unknown...)
 	}
 	return nil

@@ -62,12 +62,12 @@ func Run(ctx context.Context, session hub.Session, o Options, listener Listener)
 	beat := &beat{
 		session: session, options: o, listener: listener,
 		trouble: newTrouble("Heartbeat", log, o),
-		renewal: newTrouble("Look for a renewed credential", log, o),
+		renewal: newTrouble("Credential renewal check", log, o),
 	}
 	report := &report{
 		session: session, options: o, listener: listener, settled: make(chan struct{}),
 		leaving: pace.Backoff{First: leavingFirst, Max: leavingMost, Random: o.Random},
-		trouble: newTrouble("Report of the agent's status", log, o),
+		trouble: newTrouble("Agent status report", log, o),
 	}
 	var both sync.WaitGroup
 	both.Go(func() {

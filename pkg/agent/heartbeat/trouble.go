@@ -41,7 +41,7 @@ func (t *trouble) failed(err error) time.Duration {
 
 func (t *trouble) passed() {
 	if t.count > 0 {
-		t.log.Infof("%s works again after %d failures", t.what, t.count)
+		t.log.Infof("%s recovered after %d failures", t.what, t.count)
 	}
 	t.count = 0
 	t.backoff.Reset()

@@ -78,7 +78,7 @@ func (c *Client) Close() { c.close() }
 func (c *Client) CreateRequest(ctx context.Context, req *fleet.ClusterRegistration) error {
 	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(req)
 	if err != nil {
-		return fmt.Errorf("encoding registration request %s: %w", req.Name, err)
+		return fmt.Errorf("encoding ClusterRegistration %s: %w", req.Name, err)
 	}
 	// The status is the hub's to write.
 	delete(content, "status")
@@ -100,7 +100,7 @@ func (c *Client) Request(ctx context.Context, namespace, name string) (*fleet.Cl
 	}
 	var req fleet.ClusterRegistration
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &req); err != nil {
-		return nil, fmt.Errorf("registration request %s/%s cannot be read: %w", namespace, name, err)
+		return nil, fmt.Errorf("ClusterRegistration %s/%s cannot be read: %w", namespace, name, err)
 	}
 	return &req, nil
 }

@@ -117,13 +117,13 @@ func (c *Client) servesDeployments(ctx context.Context) error {
 	list := &metav1.APIResourceList{}
 	if err := c.kube.Discovery().RESTClient().Get().AbsPath("/apis", fleet.SchemeGroupVersion.Group, fleet.SchemeGroupVersion.Version).
 		Do(ctx).Into(list); err != nil {
-		return fmt.Errorf("what the hub serves: %w", err)
+		return fmt.Errorf("API discovery on the hub: %w", err)
 	}
 	serves := slices.ContainsFunc(list.APIResources, func(r metav1.APIResource) bool {
 		return r.Name == fleet.BundleDeploymentResourceName && slices.Contains(r.Verbs, "create")
 	})
 	if !serves {
-		return fmt.Errorf("the hub does not serve %s, or is about to stop", fleet.BundleDeploymentResourceName)
+		return fmt.Errorf("the hub does not serve %s, or the CRD is being deleted", fleet.BundleDeploymentResourceName)
 	}
 	return nil
 }

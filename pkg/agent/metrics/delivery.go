@@ -45,20 +45,20 @@ func newDelivery() delivery {
 	}
 	return delivery{
 		deploys: counter("fleet_agent_deploys_total",
-			"Times that a bundle was installed or upgraded: deployed; refused, which is not tried again until the bundle changes; failed, which is.",
+			"Bundle installs and upgrades by result: deployed, refused (not retried until the bundle changes) or failed (retried).",
 			string(DeployDone), string(DeployFailed), string(DeployFinal)),
 		removals: counter("fleet_agent_removals_total",
-			"Releases of bundles that the hub no longer has: uninstalled; forgotten, with their resources left alone; failed, which is tried again.",
+			"Removals of releases whose bundle was deleted from the hub, by result: uninstalled, forgotten (resources kept) or failed (retried).",
 			string(RemoveDone), string(RemoveForgotten), string(RemoveFailed)),
 		corrections: counter("fleet_agent_drift_corrections_total",
-			"Times that changes which others made to a release were reverted (corrected), or could not be (failed).", corrected, failed),
+			"Drift corrections by result: corrected or failed.", corrected, failed),
 		reports: counter("fleet_agent_reports_total",
-			"Statuses of bundles that the hub accepted (sent), and that it did not (failed). Where nothing has changed, none is sent.", sent, failed),
+			"BundleDeployment status updates by result: sent or failed. An unchanged status is not sent.", sent, failed),
 		stuck: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "fleet_agent_stuck_calls_total", Help: "Calls of Helm that did not end when they were told to. Their bundle is left alone until they do.",
+			Name: "fleet_agent_stuck_calls_total", Help: "Helm operations that kept running after cancellation. The bundle is not reconciled until the operation finishes.",
 		}),
 		duration: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "fleet_agent_deploy_duration_seconds", Help: "Time that an installation or upgrade took, however it ended.",
+			Name: "fleet_agent_deploy_duration_seconds", Help: "Duration of installs and upgrades, including failed ones.",
 			Buckets: []float64{.1, .25, .5, 1, 2.5, 5, 10, 30, 60, 300, 900},
 		}),
 	}

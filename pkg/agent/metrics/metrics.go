@@ -31,9 +31,9 @@ const sent, failed = "sent", "failed"
 
 var (
 	expiryDesc = prometheus.NewDesc("fleet_agent_credential_expiry_timestamp_seconds",
-		"When the credential ends that the agent uses. Absent while it uses none, such as one that the hub refuses, and for one without an end.", nil, nil)
+		"Expiry time of the agent's credential. Absent if the agent has no working credential or the credential does not expire.", nil, nil)
 	contactDesc = prometheus.NewDesc("fleet_agent_last_contact_timestamp_seconds",
-		"When the hub last accepted a heartbeat, a report or a new credential of this agent. Absent before.", nil, nil)
+		"Time when the hub last accepted a heartbeat, status report or new credential from this agent. Absent until the first one.", nil, nil)
 )
 
 // Metrics are the figures of one process.
@@ -50,10 +50,10 @@ func New(registry prometheus.Registerer) (*Metrics, error) {
 		delivery: newDelivery(),
 		handshakes: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "fleet_agent_handshakes_total",
-			Help: "Attempts to register, by how they ended: registered; token_refused by the hub; request_gone, never_granted, unanswered: another request is made; not_for_us: the credential was sealed for another; failed otherwise. An attempt that waits has not ended.",
+			Help: "Completed registration attempts by result: registered; token_refused (rejected by the hub); request_gone, never_granted or unanswered (retried with a new ClusterRegistration); not_for_us (credential encrypted for another key or request); failed (any other error).",
 		}, []string{"result"}),
 		heartbeats: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "fleet_agent_heartbeats_total", Help: "Heartbeats that the hub accepted (sent), and that it did not (failed).",
+			Name: "fleet_agent_heartbeats_total", Help: "Heartbeats by result: sent or failed.",
 		}, []string{"result"}),
 	}
 	for _, r := range results {

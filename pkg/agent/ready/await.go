@@ -63,10 +63,10 @@ func Await(ctx context.Context, c Config) {
 func verdict(state register.CredentialState, err error) (ready bool, why string) {
 	switch state {
 	case register.CredentialWorks:
-		return true, "the hub takes the stored credential"
+		return true, "the hub accepts the stored credential"
 	case register.CredentialRefused:
 		// The old pod can do no more with it than this one, which may be what brings another credential.
-		return true, "the hub refuses the stored credential"
+		return true, "the hub rejects the stored credential"
 	case register.CredentialAbsent:
 		return true, "there is no stored credential yet"
 	case register.CredentialUnreachable:
@@ -74,5 +74,5 @@ func verdict(state register.CredentialState, err error) (ready bool, why string)
 	case register.CredentialUnusable:
 		return false, fmt.Sprintf("the stored credential cannot be used: %v", err)
 	}
-	return false, fmt.Sprintf("the agent's own cluster does not say what is stored: %v", err)
+	return false, fmt.Sprintf("cannot read the stored credential from the downstream cluster: %v", err)
 }

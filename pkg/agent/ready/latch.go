@@ -38,7 +38,7 @@ func (l *Latch) Set() error {
 		return nil
 	}
 	if err := write(l.dir, latchFile, ""); err != nil {
-		return fmt.Errorf("this pod is ready and cannot say so: %w", err)
+		return fmt.Errorf("cannot report that this pod is ready: %w", err)
 	}
 	_ = os.Remove(filepath.Join(l.dir, waitsFile)) // nobody reads it any more
 	return nil
@@ -57,7 +57,7 @@ func (l *Latch) Check() error {
 	why, err := os.ReadFile(filepath.Join(l.dir, waitsFile))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return errors.New("the agent starts")
+		return errors.New("the agent is starting")
 	case err != nil:
 		return err
 	}

@@ -29,13 +29,13 @@ func TestWhatMakesAPodReady(t *testing.T) {
 		ready bool
 		why   string
 	}{
-		"the hub takes the credential":   {register.CredentialWorks, nil, true, "takes"},
-		"the hub refuses it":             {register.CredentialRefused, errors.New("401"), true, "refuses"},
+		"the hub takes the credential":   {register.CredentialWorks, nil, true, "accepts"},
+		"the hub refuses it":             {register.CredentialRefused, errors.New("401"), true, "rejects"},
 		"there is none":                  {register.CredentialAbsent, nil, true, "no stored credential"},
 		"the hub does not answer":        {register.CredentialUnreachable, fails, false, "the hub cannot be reached: dial tcp: refused"},
 		"it cannot be read":              {register.CredentialUnusable, fails, false, "cannot be used"},
-		"nobody knows whether there is":  {"", fails, false, "own cluster"},
-		"a state that nobody knows here": {"other", nil, false, "own cluster"},
+		"nobody knows whether there is":  {"", fails, false, "downstream cluster"},
+		"a state that nobody knows here": {"other", nil, false, "downstream cluster"},
 	} {
 		ready, why := verdict(test.state, test.err)
 		assert.Equal(t, test.ready, ready, name)
@@ -88,7 +88,7 @@ func (w *waiting) ended() bool {
 func TestAPodIsReadyOnceTheHubAnswersAndStaysSo(t *testing.T) {
 	dir := t.TempDir()
 	w := start(t, dir)
-	assert.ErrorContains(t, At(dir).Check(), "the agent starts")
+	assert.ErrorContains(t, At(dir).Check(), "the agent is starting")
 	for range 3 {
 		w.says <- register.CredentialUnreachable
 		require.Eventually(t, w.clock.HasWaiters, soon, time.Millisecond)

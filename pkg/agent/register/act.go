@@ -125,7 +125,7 @@ func (s *Supervisor) handshakeEnded(ctx context.Context, result handshakeResult)
 			reason = EventBootstrapRefused
 		}
 		s.report.warning(topicBootstrap, reason, result.id, fmt.Sprintf(
-			"Secret %s/%s: %v; waiting for another, this one is tried again each %s",
+			"Secret %s/%s: %v; waiting for a new token and retrying this one every %s",
 			s.Namespace, names.AgentBootstrapSecret, result.err, s.Pace.RefusedRetry))
 	}
 }

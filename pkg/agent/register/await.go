@@ -92,7 +92,7 @@ func (w *wait) look(ctx context.Context) error {
 		return errRequestGone
 	}
 	if !w.held && now.Sub(w.since) >= w.pace.Patience {
-		return fmt.Errorf("request %s/%s: %w (%s)", w.order.ClusterNamespace, w.attempt.Request, errUnanswered, w.pace.Patience)
+		return fmt.Errorf("ClusterRegistration %s/%s: %w (%s)", w.order.ClusterNamespace, w.attempt.Request, errUnanswered, w.pace.Patience)
 	}
 	return nil
 }
@@ -107,10 +107,10 @@ func (w *wait) tell(req *fleet.ClusterRegistration) error {
 		return fmt.Errorf("%w: %s: %s", errNeverGranted, granted.Reason, granted.Message)
 	case w.held:
 		w.report.warning(topicHandshake, EventRegistrationWaiting, granted.Reason+granted.Message, fmt.Sprintf(
-			"Request %s/%s is not granted: %s: %s", req.Namespace, req.Name, granted.Reason, granted.Message))
+			"ClusterRegistration %s/%s is not granted: %s: %s", req.Namespace, req.Name, granted.Reason, granted.Message))
 	case granted != nil || req.Status.Granted:
 		w.report.logged(topicHandshake, "granted", fmt.Sprintf(
-			"Request %s/%s is granted, waiting for the credential", req.Namespace, req.Name))
+			"ClusterRegistration %s/%s is granted, waiting for the credential", req.Namespace, req.Name))
 	}
 	return nil
 }

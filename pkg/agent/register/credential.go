@@ -79,10 +79,10 @@ func (s *Supervisor) tested(result testResult) {
 		return
 	case CredentialRefused:
 		s.report.warning(topicCredential, EventCredentialRefused, result.key, fmt.Sprintf(
-			"The hub refuses the stored credential of %s: %v", where, result.err))
+			"The hub rejects the stored credential of %s: %v", where, result.err))
 	default:
 		s.report.warning(topicCredential, EventHubUnreachable, result.key, fmt.Sprintf(
-			"The stored credential of %s is kept, the hub cannot be reached: %v", where, result.err))
+			"Keeping the stored credential of %s; the hub cannot be reached: %v", where, result.err))
 	}
 	s.held.testAt = s.Clock.Now().Add(s.held.backoff.Next())
 }
@@ -132,7 +132,7 @@ func (s *Supervisor) renewalTested(ctx context.Context, result renewalResult) {
 		err = s.store.saveCredential(ctx, result.stored.data())
 	}
 	if err != nil {
-		s.report.warning(topicRenewal, EventCredentialInvalid, result.key, fmt.Sprintf("The renewed credential is not taken up yet: %v", err))
+		s.report.warning(topicRenewal, EventCredentialInvalid, result.key, fmt.Sprintf("Cannot switch to the renewed credential yet: %v", err))
 		return
 	}
 	s.take(result.stored)

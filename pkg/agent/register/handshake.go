@@ -19,11 +19,11 @@ import (
 // Ends of a request, or of a whole handshake.
 var (
 	// errTokenRefused ends the handshake: the hub has answered the bootstrap token with 401, and again.
-	errTokenRefused = errors.New("the hub refuses the bootstrap token (401)")
+	errTokenRefused = errors.New("the hub rejects the bootstrap token (401)")
 	// errRequestGone, errNeverGranted, errUnanswered and registration.ErrNotForUs end a request; another one is made.
-	errRequestGone  = errors.New("the request is gone from the hub: it was denied, has expired or was replaced by a newer one")
-	errNeverGranted = errors.New("the hub will not grant this request, another is made")
-	errUnanswered   = errors.New("the request was not answered in time")
+	errRequestGone  = errors.New("the ClusterRegistration no longer exists on the hub: it was denied, has expired or was replaced by a newer one")
+	errNeverGranted = errors.New("the hub will not grant this ClusterRegistration; creating a new one")
+	errUnanswered   = errors.New("timed out waiting for the hub to process the ClusterRegistration")
 	// errCredentialRefused says that a new credential does not do what it is for; it may be a moment early.
 	errCredentialRefused = errors.New("the new credential cannot list bundledeployments on the hub")
 )
@@ -65,7 +65,7 @@ func (h *handshake) run(ctx context.Context) (stored, error) {
 		if ctx.Err() != nil {
 			return stored{}, ctx.Err()
 		}
-		h.report.warning(topicHandshake, EventRegistrationFailed, err.Error(), "Registration starts over: "+err.Error())
+		h.report.warning(topicHandshake, EventRegistrationFailed, err.Error(), "Restarting registration: "+err.Error())
 		if err := pace.Sleep(ctx, h.clock, backoff.Next()); err != nil {
 			return stored{}, err
 		}
@@ -182,12 +182,12 @@ func (h *handshake) open(a attempt, granted registration.Credential) (stored, er
 	if granted.SealedToken != "" {
 		var err error
 		if token, err = h.id.Open(binding(h.order, a, h.id, granted.HubUID), granted.SealedToken); err != nil {
-			return stored{}, fmt.Errorf("credential for request %s/%s: %w", h.order.ClusterNamespace, a.Request, err)
+			return stored{}, fmt.Errorf("credential for ClusterRegistration %s/%s: %w", h.order.ClusterNamespace, a.Request, err)
 		}
 	}
 	c, err := newStored(h.order, granted, token)
 	if err != nil {
-		return stored{}, fmt.Errorf("credential for request %s/%s: %w", h.order.ClusterNamespace, a.Request, err)
+		return stored{}, fmt.Errorf("credential for ClusterRegistration %s/%s: %w", h.order.ClusterNamespace, a.Request, err)
 	}
 	return c, nil
 }

@@ -64,7 +64,7 @@ func (s *store) knownIdentity(ctx context.Context) (id registration.Identity, kn
 
 func (s *store) damaged(why error) error {
 	return fmt.Errorf(
-		"Secret %s/%s, key %q: %w: restore it, or delete the Secret to make a new key, which the hub may have to approve: %w",
+		"Secret %s/%s, key %q: %w: restore it, or delete the Secret to generate a new key, which may need approval on the hub: %w",
 		s.namespace, names.AgentIdentitySecret, registration.KeyPrivateKey, errIdentity, why)
 }
 

@@ -40,7 +40,7 @@ type bootstrap struct {
 func (s *Supervisor) step(ctx context.Context) {
 	s.lookAgain = time.Time{}
 	if err := s.lookAndAct(ctx); err != nil && ctx.Err() == nil {
-		s.report.logged(topicLocal, err.Error(), fmt.Sprintf("The agent's own cluster fails, trying again: %v", err))
+		s.report.logged(topicLocal, err.Error(), fmt.Sprintf("Request to the downstream cluster failed, retrying: %v", err))
 		s.lookAgain = s.Clock.Now().Add(s.trouble.Next())
 		return
 	}
@@ -71,12 +71,12 @@ func (s *Supervisor) lookAndAct(ctx context.Context) error {
 // observeConfig takes over settings that can be read.
 func (s *Supervisor) observeConfig(cm *corev1.ConfigMap) {
 	if cm == nil && s.settings != nil {
-		s.report.logged(topicConfig, "gone", fmt.Sprintf("ConfigMap %s/%s is missing: the settings before are kept", s.Namespace, names.AgentConfigMap))
+		s.report.logged(topicConfig, "gone", fmt.Sprintf("ConfigMap %s/%s is missing: keeping the previous settings", s.Namespace, names.AgentConfigMap))
 		return
 	}
 	read, warnings, err := readSettings(cm)
 	if err != nil {
-		s.report.warning(topicConfig, EventConfigInvalid, err.Error(), err.Error()+"; until it is mended the settings before are kept")
+		s.report.warning(topicConfig, EventConfigInvalid, err.Error(), err.Error()+"; keeping the previous settings until it is fixed")
 		return
 	}
 	s.settings = &read
@@ -108,7 +108,7 @@ func (s *Supervisor) observeCredential(secret *corev1.Secret) {
 // usable reads the stored credential as far as that is possible without the hub.
 func (s *Supervisor) usable(secret *corev1.Secret) (stored, error) {
 	if s.settings == nil {
-		return stored{}, fmt.Errorf("ConfigMap %s/%s cannot be read, and with it whom to trust", s.Namespace, names.AgentConfigMap)
+		return stored{}, fmt.Errorf("ConfigMap %s/%s cannot be read, so the TLS trust settings are unknown", s.Namespace, names.AgentConfigMap)
 	}
 	c, err := readStored(secret)
 	if err == nil {
@@ -195,6 +195,6 @@ func (s *Supervisor) wayOut() string {
 	if s.bootstrap.secret != nil {
 		return ""
 	}
-	return fmt.Sprintf(" in namespace %s. Install the chart fleet-agent there, or let the hub import the cluster. Is it there in another namespace, correct --namespace",
+	return fmt.Sprintf(" in namespace %s. Install the fleet-agent chart there, or let the hub import the cluster. If the agent is installed in another namespace, correct --namespace",
 		s.Namespace)
 }

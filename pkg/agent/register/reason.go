@@ -5,10 +5,10 @@ import "github.com/rancher/fleet/pkg/names"
 var credentialWords = map[CredentialState]string{
 	CredentialAbsent:      "no credential is stored",
 	CredentialUnusable:    "the stored credential cannot be used",
-	CredentialUntested:    "the stored credential is being tried",
+	CredentialUntested:    "verifying the stored credential",
 	CredentialWorks:       "the stored credential works",
-	CredentialRefused:     "the hub refuses the stored credential",
-	CredentialUnreachable: "the hub cannot be reached, the stored credential is kept and tried again",
+	CredentialRefused:     "the hub rejects the stored credential",
+	CredentialUnreachable: "the hub cannot be reached, retrying with the stored credential",
 }
 
 // reason says in a sentence why the decision is what it is and, where the agent waits, what ends the wait.
@@ -20,17 +20,17 @@ func bootstrapWords(s Situation, d Decision) string {
 	secret := "Secret " + names.AgentBootstrapSecret
 	switch {
 	case d.Action == ActionRegister && s.Bootstrap == BootstrapUnusable:
-		return secret + " cannot be used as it is now, the registration that it began before goes on"
+		return secret + " cannot be used, continuing the registration in progress"
 	case d.Action == ActionRegister:
 		return "registering with " + secret
 	case d.DropBootstrap:
-		return secret + " has done its work and is removed"
+		return secret + " is no longer needed and is being deleted"
 	case s.Bootstrap == BootstrapUsable:
-		return "it came from " + secret + ", which is kept until it has been tried"
+		return "it came from " + secret + ", which is kept until the credential is verified"
 	case s.Bootstrap == BootstrapUnusable:
 		return secret + " cannot be used, waiting for it to change"
 	case s.Bootstrap == BootstrapRefused:
-		return "the hub refuses the token of " + secret + ", waiting for another (it is tried again each minute)"
+		return "the hub rejects the token of " + secret + ", waiting for a new token (retrying every minute)"
 	case d.Action == ActionWaitForBootstrap:
 		return "there is no " + secret + ", waiting for one"
 	}

@@ -14,10 +14,10 @@ import (
 func (h *handshake) send(ctx context.Context, a attempt) error {
 	req := request(h.order, a, h.id, h.self)
 	if err := registration.ValidateRequest(req); err != nil {
-		return fmt.Errorf("the request cannot be sent, see ConfigMap fleet-agent: %w", err)
+		return fmt.Errorf("invalid ClusterRegistration, check ConfigMap fleet-agent: %w", err)
 	}
 	h.report.normal(topicHandshake, EventRegistering, a.Request, fmt.Sprintf(
-		"Registering with hub %s as request %s/%s", h.order.APIServerURL, h.order.ClusterNamespace, a.Request))
+		"Registering with hub %s as ClusterRegistration %s/%s", h.order.APIServerURL, h.order.ClusterNamespace, a.Request))
 	backoff := h.backoff()
 	doubt := doubt{confirm: h.pace.Confirm}
 	for {

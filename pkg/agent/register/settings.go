@@ -48,7 +48,7 @@ func readSettings(cm *corev1.ConfigMap) (settings, []string, error) {
 	}
 	out.ClientID, out.Labels = parsed.ClientID, parsed.Labels
 	if out.Options, err = readOptions(cm.Data[optionsKey]); err != nil {
-		warnings = append(warnings, fmt.Sprintf("key %q is left out: %v", optionsKey, err))
+		warnings = append(warnings, fmt.Sprintf("ignoring key %q: %v", optionsKey, err))
 	}
 	return out, warnings, nil
 }
@@ -58,12 +58,12 @@ func readOptions(document string) (*fleet.AgentOptions, error) {
 	case document == "":
 		return nil, nil
 	case len(document) > maxOptions:
-		return nil, fmt.Errorf("it has %d bytes, at most %d are read", len(document), maxOptions)
+		return nil, fmt.Errorf("it has %d bytes; the limit is %d", len(document), maxOptions)
 	}
 	var options fleet.AgentOptions
 	if err := json.Unmarshal([]byte(document), &options); err != nil {
 		// The decoder may quote what it stumbled over, and a proxy's address may hold a password.
-		return nil, errors.New("it is not the JSON of an agent's options")
+		return nil, errors.New("it is not valid JSON for agent options")
 	}
 	return &options, nil
 }

@@ -70,7 +70,7 @@ func (s *store) clusterUID(ctx context.Context) (string, error) {
 	defer cancel()
 	ns, err := s.client.CoreV1().Namespaces().Get(ctx, metav1.NamespaceSystem, metav1.GetOptions{})
 	if err != nil {
-		return "", fmt.Errorf("Namespace %s, whose UID names this cluster: %w", metav1.NamespaceSystem, err)
+		return "", fmt.Errorf("reading the cluster UID from Namespace %s: %w", metav1.NamespaceSystem, err)
 	}
 	return string(ns.UID), nil
 }
@@ -96,7 +96,7 @@ func (s *store) dropBootstrap(ctx context.Context, seen *corev1.Secret) error {
 	if err == nil || apierrors.IsNotFound(err) || apierrors.IsConflict(err) {
 		return nil
 	}
-	return fmt.Errorf("deleting Secret %s/%s, which has done its work: %w", s.namespace, seen.Name, err)
+	return fmt.Errorf("deleting used bootstrap Secret %s/%s: %w", s.namespace, seen.Name, err)
 }
 
 // writeTries is how often a write is tried that another writer interferes with.

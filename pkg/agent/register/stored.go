@@ -85,7 +85,7 @@ func (c stored) validate() error {
 		{registration.KeyClusterName, c.cluster, validation.IsDNS1123Subdomain(c.cluster)},
 	} {
 		if len(f.problems) > 0 {
-			errs = append(errs, fmt.Errorf("key %q: %.80q is no name: %s", f.key, f.value, f.problems[0]))
+			errs = append(errs, fmt.Errorf("key %q: %.80q is not a valid name: %s", f.key, f.value, f.problems[0]))
 		}
 	}
 	return errors.Join(errs...)

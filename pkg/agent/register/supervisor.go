@@ -141,7 +141,7 @@ func (s *Supervisor) prepare(ctx context.Context) error {
 			return nil
 		}
 		if ctx.Err() == nil {
-			s.report.logged(topicLocal, err.Error(), fmt.Sprintf("The agent's own cluster fails, trying again: %v", err))
+			s.report.logged(topicLocal, err.Error(), fmt.Sprintf("Request to the downstream cluster failed, retrying: %v", err))
 		}
 		if err := pace.Sleep(ctx, s.Clock, s.trouble.Next()); err != nil {
 			return err

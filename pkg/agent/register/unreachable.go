@@ -15,7 +15,7 @@ func (r *reporter) unreachable(t topic, server string, err error) {
 	var untrusted *tls.CertificateVerificationError
 	if errors.As(err, &untrusted) {
 		state = "certificate"
-		message += "; its CA is what apiServerCA says where the agent got its bootstrap values, and a new Secret fleet-agent-bootstrap brings another"
+		message += "; the agent trusts the apiServerCA from its bootstrap values; to change it, create a new Secret fleet-agent-bootstrap"
 	}
 	r.warning(t, EventHubUnreachable, state, message)
 }
@@ -28,6 +28,6 @@ func (r *reporter) heartbeatFails(server string, err error) {
 	case hub.Unauthorized:
 		// The credential is being tried; what comes of that is said then.
 	default:
-		r.warning(topicHeartbeat, EventHeartbeatFailed, string(answer), fmt.Sprintf("Hub %s takes no heartbeat, trying again: %v", server, err))
+		r.warning(topicHeartbeat, EventHeartbeatFailed, string(answer), fmt.Sprintf("Heartbeat to hub %s failed, retrying: %v", server, err))
 	}
 }

@@ -36,7 +36,7 @@ func (f facts) find(set *appsv1.ReplicaSet) trouble {
 	}
 	for _, c := range set.Status.Conditions {
 		if c.Type == appsv1.ReplicaSetReplicaFailure && c.Status == corev1.ConditionTrue {
-			return trouble{reason: agentupgrade.PodRefused, message: "the new pod cannot be made: " + c.Message}
+			return trouble{reason: agentupgrade.PodRefused, message: "the new pod cannot be created: " + c.Message}
 		}
 	}
 	return trouble{}
@@ -51,14 +51,14 @@ func (f facts) inPod(pod *corev1.Pod) trouble {
 	}
 	status := containerOf(pod)
 	if status == nil {
-		return say(agentupgrade.Pending, "it has not started (%s)", pod.Status.Phase)
+		return say(agentupgrade.Pending, "not started (%s)", pod.Status.Phase)
 	}
 	waiting := status.State.Waiting
 	switch {
 	case waiting != nil && slices.Contains(cannotPull, waiting.Reason):
 		return say(agentupgrade.ImagePull, "%s: %s", waiting.Reason, waiting.Message)
 	case status.RestartCount > 0 && (status.State.Running == nil || !status.Ready && status.RestartCount >= takeBackCrashes):
-		t := say(agentupgrade.CrashLoop, "ended %d times%s", status.RestartCount, lastEnd(status))
+		t := say(agentupgrade.CrashLoop, "restarted %d times%s", status.RestartCount, lastEnd(status))
 		t.crashes = status.RestartCount
 		return t
 	case waiting != nil:
@@ -71,7 +71,7 @@ func (f facts) inPod(pod *corev1.Pod) trouble {
 	if strings.Contains(said, ready.HubUnreachable) {
 		return say(agentupgrade.HubUnreachable, "%s", said[strings.Index(said, ready.HubUnreachable):])
 	}
-	return say(agentupgrade.NotReady, "it runs and does not get ready: %s", said)
+	return say(agentupgrade.NotReady, "running but not ready: %s", said)
 }
 
 func containerOf(pod *corev1.Pod) *corev1.ContainerStatus {

@@ -112,12 +112,12 @@ func TestWhatIsInTheWayOfTheNewPod(t *testing.T) {
 		"a quota":              {refused, "PodRefused", "exceeded quota", 10 * time.Second},
 		"no node":              {upgrading(pod("new", "two", is(corev1.PodScheduled, corev1.ConditionFalse, "0/3 nodes"))), "Unschedulable", "0/3 nodes", 10 * time.Second},
 		"no image":             {upgrading(pod("new", "two", waits("ErrImagePull", "not found"))), "ImagePull", "pod new: ErrImagePull: not found", 0},
-		"a crash":              {upgrading(pod("new", "two", crashed(1))), "CrashLoop", "ended 1 times, last with exit code 137 (OOMKilled)", 0},
+		"a crash":              {upgrading(pod("new", "two", crashed(1))), "CrashLoop", "restarted 1 times, last with exit code 137 (OOMKilled)", 0},
 		"a volume":             {upgrading(pod("new", "two", waits("ContainerCreating", ""))), "Pending", "ContainerCreating", time.Minute},
-		"no kubelet":           {upgrading(pod("new", "two", func(p *corev1.Pod) { p.Status.ContainerStatuses = nil })), "Pending", "has not started", time.Minute},
+		"no kubelet":           {upgrading(pod("new", "two", func(p *corev1.Pod) { p.Status.ContainerStatuses = nil })), "Pending", "not started", time.Minute},
 		"the hub, by an Event": {unreachable, "HubUnreachable", "the hub cannot be reached: no route", 30 * time.Second},
 		"the hub, by the pod":  {upgrading(pod("new", "two", runs, is(corev1.PodReady, corev1.ConditionFalse, "fleet: the hub cannot be reached: eof"))), "HubUnreachable", "eof", 30 * time.Second},
-		"something else":       {upgrading(pod("new", "two", runs)), "NotReady", "does not get ready", 30 * time.Second},
+		"something else":       {upgrading(pod("new", "two", runs)), "NotReady", "running but not ready", 30 * time.Second},
 	} {
 		v := judge(test.facts, trouble{})
 		assert.Equal(t, test.patience == 0, v.report != nil, name)

@@ -53,7 +53,7 @@ func Run(ctx context.Context, c Config) {
 	defer watching.Wait()
 	informers, err := w.watch()
 	if err != nil {
-		logrus.Warnf("The agent's own upgrade is not watched: %v", err)
+		logrus.Warnf("Cannot monitor agent upgrades: %v", err)
 		return
 	}
 	for _, informer := range informers {
@@ -115,7 +115,7 @@ func (w *watcher) look(ctx context.Context) time.Duration {
 			return time.Hour
 		}
 		if ctx.Err() == nil {
-			logrus.Warnf("The agent's new pod cannot be taken back, trying again: %v", err)
+			logrus.Warnf("Failed to roll back the agent upgrade, retrying: %v", err)
 		}
 		w.Report.set(v)
 		return retry
@@ -142,9 +142,9 @@ func (w *watcher) takeBack(ctx context.Context, f facts, v verdict) (record, err
 	}
 	switch {
 	case !isReady(self):
-		return record{}, fmt.Errorf("pod %s/%s is not ready itself", w.Namespace, w.Pod)
+		return record{}, fmt.Errorf("the current pod %s/%s is not ready", w.Namespace, w.Pod)
 	case live.UID != f.deployment.UID || generationOf(live.Spec.Template) != v.trouble.generation:
-		return record{}, fmt.Errorf("Deployment %s/%s has changed meanwhile", w.Namespace, names.AgentDeployment)
+		return record{}, fmt.Errorf("Deployment %s/%s was modified concurrently", w.Namespace, names.AgentDeployment)
 	}
 	changed, kept, err := withTemplateOf(live, v)
 	if err != nil {
@@ -153,7 +153,7 @@ func (w *watcher) takeBack(ctx context.Context, f facts, v verdict) (record, err
 	if _, err := w.Client.AppsV1().Deployments(w.Namespace).Update(ctx, changed, metav1.UpdateOptions{}); err != nil {
 		return record{}, fmt.Errorf("Deployment %s/%s: %w", w.Namespace, names.AgentDeployment, err)
 	}
-	logrus.Warnf("The agent's upgrade to generation %s was taken back: %s", v.trouble.generation, agentupgrade.Message(v.trouble.message))
+	logrus.Warnf("The agent's upgrade to generation %s was rolled back: %s", v.trouble.generation, agentupgrade.Message(v.trouble.message))
 	return kept, nil
 }
 

@@ -69,7 +69,7 @@ func TestAPodThatCrashesAgainAndAgainIsTakenBackOnce(t *testing.T) {
 	note := recordOf(d)
 	assert.Equal(t, "g2", note.Generation)
 	assert.Equal(t, "g1", note.To)
-	assert.Contains(t, note.Message, "CrashLoop: pod new: ended 3 times")
+	assert.Contains(t, note.Message, "CrashLoop: pod new: restarted 3 times")
 	require.Equal(t, 1, updates(client))
 	require.NotNil(t, w.Report.Status(), "the watch has not shown it")
 	assert.Equal(t, "TakenBack", w.Report.Status().Reason)

@@ -44,10 +44,10 @@ func (h *handler) say(waiting string) {
 	}
 	h.said = waiting
 	if waiting == "" {
-		logrus.Info("Bootstrap of the local cluster: nothing is missing any more")
+		logrus.Info("Bootstrap of the local cluster is no longer blocked")
 		return
 	}
-	logrus.Warnf("Bootstrap of the local cluster waits: %s", waiting)
+	logrus.Warnf("Bootstrap of the local cluster is waiting: %s", waiting)
 	about := &corev1.ObjectReference{APIVersion: "v1", Kind: "Secret", Namespace: h.Names.System, Name: names.BootstrapTokenSecret}
 	h.Events.Event(about, corev1.EventTypeWarning, "WaitingForBootstrapToken", waiting)
 }

@@ -186,7 +186,7 @@ func TestOwnCredentialOfAPluginIsNotUsed(t *testing.T) {
 	w := newWorld(t, enabled)
 	w.Hub = &rest.Config{Host: "https://hub", ExecProvider: &clientcmdapi.ExecConfig{Command: "login"}}
 	require.NoError(t, w.pass())
-	assert.Contains(t, w.event(t), "program or a plugin")
+	assert.Contains(t, w.event(t), "exec and auth-provider plugins")
 	assert.Nil(t, w.kubeconfig())
 }
 

@@ -47,7 +47,7 @@ func fromSecret(secret *corev1.Secret) credential {
 }
 
 // errNoOwn says that the hub's own credential cannot be written down.
-var errNoOwn = errors.New("the hub's own kubeconfig has neither a token nor a client certificate that could be used: it asks a program or a plugin")
+var errNoOwn = errors.New("the hub's own kubeconfig has neither a token nor a client certificate; exec and auth-provider plugins are not supported")
 
 // own is the credential that the hub itself uses. It serves where there is no bootstrap account: a hub that runs outside
 // a cluster has nothing but its kubeconfig.

@@ -149,14 +149,14 @@ func paths(list string) []string {
 func missingToken(namespace string, secret *corev1.Secret) string {
 	name := namespace + "/" + names.BootstrapTokenSecret
 	if secret == nil {
-		return fmt.Sprintf("Secret %s is missing: the hub's chart makes it (bootstrap.enabled), of type %s for ServiceAccount %s",
+		return fmt.Sprintf("Secret %s is missing: the fleet chart creates it (bootstrap.enabled) with type %s for ServiceAccount %s",
 			name, corev1.SecretTypeServiceAccountToken, names.BootstrapAccount)
 	}
 	if !isTokenOf(secret) {
-		return fmt.Sprintf("Secret %s has to be of type %s and annotation %s=%s", name,
+		return fmt.Sprintf("Secret %s must have type %s and annotation %s=%s", name,
 			corev1.SecretTypeServiceAccountToken, corev1.ServiceAccountNameKey, names.BootstrapAccount)
 	}
-	return fmt.Sprintf("Secret %s has no token yet: kube-controller-manager fills it in", name)
+	return fmt.Sprintf("Secret %s has no token yet: waiting for kube-controller-manager to populate it", name)
 }
 
 func isTokenOf(secret *corev1.Secret) bool {

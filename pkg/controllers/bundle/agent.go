@@ -15,7 +15,7 @@ const reasonAgentBundleChanged = "AgentBundleChanged"
 
 // unwritten is what is said of a cluster for which something would be made of an agent's bundle of which the hub does not know
 // yet that it wrote it.
-const unwritten = "waits until the hub has compared the bundle with what the agent is to have"
+const unwritten = "waiting for the hub to verify the agent bundle"
 
 // judgeAgent keeps everything as it is where an agent's bundle is not as the hub wrote it: what is made of it runs with the
 // agent's rights. still says that the hub does not know: then what there is is reported, and nothing is written.
@@ -29,7 +29,7 @@ func (h *handler) judgeAgent(bundle *fleet.Bundle) (still bool, err error) {
 		return false, nil
 	case agentbundle.Foreign:
 		return false, &finalError{reason: reasonAgentBundleChanged, err: fmt.Errorf(
-			"somebody changed the bundle by which the hub keeps the agent of cluster %s current: nothing is made of that, and the hub puts it back; options of an agent are fields of its Cluster", cluster.Name)}
+			"the agent bundle of cluster %s was modified: the change is ignored and will be reverted; set agent options on the Cluster instead", cluster.Name)}
 	}
 	return true, nil
 }

@@ -51,7 +51,7 @@ func TestNothingIsMadeOfAnAgentsBundleThatSomebodyElseWrote(t *testing.T) {
 	w.lookAt(b)
 	assert.Nil(t, w.given(b), "the hub has not said that it wrote it")
 	assert.Zero(t, w.contents.Len())
-	assert.Contains(t, w.ready(b), "waits until the hub has compared the bundle")
+	assert.Contains(t, w.ready(b), "waiting for the hub to verify the agent bundle")
 
 	w.h.Agents.Write(c, agentbundle.Digest(b.Spec))
 	_, woken := w.bundles.After(b.Namespace, b.Name)
@@ -77,7 +77,7 @@ func TestNothingIsMadeOfAnAgentsBundleThatSomebodyElseWrote(t *testing.T) {
 		assert.Equal(t, had, w.given(b).Spec, name)
 		assert.NotContains(t, w.given(b).Labels, names.Prefix+"x")
 		if name != "labels" {
-			assert.Contains(t, w.ready(b), "False AgentBundleChanged somebody changed the bundle", name)
+			assert.Contains(t, w.ready(b), "False AgentBundleChanged the agent bundle of cluster a was modified", name)
 			for _, call := range w.takeCalls() {
 				assert.Contains(t, call, " bundle ", "%s: only its status is written", name)
 			}

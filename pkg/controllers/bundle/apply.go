@@ -22,7 +22,7 @@ const (
 )
 
 // errBehind says that a deployment is not as the cache had it. What it is like is known now, and is to be looked at anew.
-var errBehind = errors.New("the cache was behind")
+var errBehind = errors.New("the cache is stale")
 
 // results gathers what came of many writes.
 type results struct {
@@ -162,7 +162,7 @@ func nameTaken(have, want *fleet.BundleDeployment) error {
 	if namespace == "" || namespace == want.Labels[fleet.BundleNamespaceLabel] {
 		return nil
 	}
-	return fmt.Errorf("BundleDeployment %s/%s belongs to the bundle of that name in namespace %s: two of one name cannot go to one cluster, rename one of them",
+	return fmt.Errorf("BundleDeployment %s/%s belongs to the bundle of the same name in namespace %s: bundles that target the same cluster need different names; rename one of them",
 		want.Namespace, want.Name, namespace)
 }
 

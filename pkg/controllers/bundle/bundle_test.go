@@ -163,7 +163,7 @@ func TestContentThatIsTooLargeIsNotSent(t *testing.T) {
 	}))
 	w.mustLook()
 	assert.Contains(t, w.readyMessage(), "False ContentTooLarge")
-	assert.Contains(t, w.readyMessage(), "bytes, of at most")
+	assert.Contains(t, w.readyMessage(), "bytes (limit")
 	assert.Zero(t, w.deployments.Len())
 	assert.Zero(t, w.contents.Len())
 	assert.False(t, w.woken())
@@ -215,7 +215,7 @@ func TestAClusterIsServedOnlyInItsOwnNamespace(t *testing.T) {
 	w.mustLook()
 	assert.Zero(t, w.deployments.Len())
 	assert.Zero(t, w.secrets.Len())
-	assert.Contains(t, w.readyMessage(), "is not the cluster's")
+	assert.Contains(t, w.readyMessage(), "does not belong to the cluster")
 }
 
 func TestADeploymentThatWasEditedIsRepaired(t *testing.T) {

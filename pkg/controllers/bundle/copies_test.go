@@ -80,7 +80,7 @@ func TestACopyOverwritesNothingOfOthers(t *testing.T) {
 	w.bundles.Add(newBundle(copying(pull)))
 	require.Error(t, w.look())
 	assert.Equal(t, "theirs", string(w.secrets.Live(placeOf("a"), "pull").Data["x"]))
-	assert.Contains(t, w.readyMessage(), "is there and is no copy")
+	assert.Contains(t, w.readyMessage(), "already exists and is not a copy")
 
 	w.bundles.Add(newBundle(copying(fleet.DownstreamResource{Kind: "secret", Name: names.RenewedCredentialSecret})))
 	w.mustLook()
@@ -154,7 +154,7 @@ func TestSecretsThatGiveAccessGoToNoCluster(t *testing.T) {
 		w.mustLook()
 		assert.Nil(t, w.secrets.Live(placeOf("a"), "pull"), name)
 		assert.Nil(t, w.deployment("a"), name)
-		assert.Contains(t, w.readyMessage(), "downstreamResources: secret ws/pull is not copied, since it "+test.why, name)
+		assert.Contains(t, w.readyMessage(), "downstreamResources: secret ws/pull is not copied because it "+test.why, name)
 	}
 }
 

@@ -118,7 +118,7 @@ func (h *handler) dropCopies(before, now *fleet.BundleDeployment) error {
 	}
 	live, err := h.Deployments.List(now.Namespace, metav1.ListOptions{})
 	if err != nil {
-		return fmt.Errorf("listing the deployments of %s: %w", now.Namespace, err)
+		return fmt.Errorf("listing the BundleDeployments in %s: %w", now.Namespace, err)
 	}
 	for c := range deployment.CopiesLeft(before, append(live.Items, *now)) {
 		if err := h.dropCopy(now.Namespace, c); err != nil {

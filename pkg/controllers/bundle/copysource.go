@@ -18,7 +18,7 @@ const youngCopy = time.Minute
 // end. One whose source is not noted is of an older hub, and becomes that of whoever writes it next.
 func (h *handler) mayBeCopied(have, want metav1.Object, kind string) error {
 	if !deployment.IsCopy(have) && !deployment.IsInheritedCopy(have) {
-		return fmt.Errorf("downstreamResources: %s %s/%s is there and is no copy; rename the object that is to be copied",
+		return fmt.Errorf("downstreamResources: %s %s/%s already exists and is not a copy; rename the source object",
 			kind, have.GetNamespace(), have.GetName())
 	}
 	theirs := have.GetAnnotations()[names.CopiedFromAnnotation]
@@ -29,7 +29,7 @@ func (h *handler) mayBeCopied(have, want metav1.Object, kind string) error {
 	if err != nil || !needed {
 		return err
 	}
-	return fmt.Errorf("downstreamResources: %s %s/%s is the copy of that of namespace %s, which a bundle of there needs: two of one name cannot go to one cluster, rename one of them",
+	return fmt.Errorf("downstreamResources: %s %s/%s is already copied from namespace %s for a bundle there: objects copied to the same cluster need different names; rename one of them",
 		kind, have.GetNamespace(), have.GetName(), theirs)
 }
 
@@ -41,7 +41,7 @@ func (h *handler) isNeededBy(source string, copied metav1.Object, kind string) (
 	}
 	live, err := h.Deployments.List(copied.GetNamespace(), metav1.ListOptions{})
 	if err != nil {
-		return false, fmt.Errorf("listing the deployments of %s: %w", copied.GetNamespace(), err)
+		return false, fmt.Errorf("listing the BundleDeployments in %s: %w", copied.GetNamespace(), err)
 	}
 	for i := range live.Items {
 		namespace, _ := bundleOf(&live.Items[i])

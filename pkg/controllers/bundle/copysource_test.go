@@ -61,7 +61,7 @@ func TestTwoWorkspacesDoNotOverwriteEachOthersCopies(t *testing.T) {
 			require.Error(t, w.lookAtSecond())
 			assert.Nil(t, w.deployments.Live(placeOf("a"), "app2"), "it would get the other's")
 			message := w.bundles.Live("ws2", "app2").Status.Conditions[0].Message
-			assert.Contains(t, message, "is the copy of that of namespace ws")
+			assert.Contains(t, message, "is already copied from namespace ws")
 			w.takeCalls()
 			for range 3 {
 				w.mustLook()

@@ -46,7 +46,7 @@ func decide(in *input) (decision, error) {
 			continue
 		}
 		if c.out.Waiting {
-			d.problems[key] = fmt.Sprintf("the Secret %s/%s with the values of the version on the cluster is missing or changed; the agent waits until the next version is released to it",
+			d.problems[key] = fmt.Sprintf("values Secret %s/%s for the deployed version is missing or changed; the agent is waiting for the next version to be rolled out",
 				p.namespace, in.bundle.Name)
 		}
 		switch {

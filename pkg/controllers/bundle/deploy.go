@@ -127,7 +127,7 @@ func checkValues(in *input) error {
 		return err
 	}
 	if hash != bundle.Spec.ValuesHash {
-		return wait("does not have the digest that spec.valuesHash names")
+		return wait("does not match spec.valuesHash")
 	}
 	return nil
 }

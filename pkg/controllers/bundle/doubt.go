@@ -49,7 +49,7 @@ func (h *handler) doubt(namespace string) (doubt, error) {
 	}
 	definition, err := h.Definition(context.Background())
 	if err != nil {
-		return doubt{}, fmt.Errorf("reading the definition of Bundles: %w", err)
+		return doubt{}, fmt.Errorf("reading the Bundle CRD: %w", err)
 	}
 	var d doubt
 	if definition != nil {
@@ -60,10 +60,10 @@ func (h *handler) doubt(namespace string) (doubt, error) {
 	}
 	switch {
 	case definition == nil || definition.DeletionTimestamp != nil:
-		d.why = "the definition of Bundles is deleted"
+		d.why = "the Bundle CRD is being deleted"
 		return d, nil
 	case ns == nil || ns.DeletionTimestamp != nil:
-		d.why = "its whole namespace is deleted"
+		d.why = "its namespace is being deleted"
 		return d, nil
 	}
 	d.since = definition.CreationTimestamp.Time
@@ -82,7 +82,7 @@ func (h *handler) isDismantled(namespace string) (bool, error) {
 	for _, read := range []Definition{h.GroupDefinition, h.MappingDefinition} {
 		definition, err := read(context.Background())
 		if err != nil {
-			return true, fmt.Errorf("reading the definitions of groups and mappings: %w", err)
+			return true, fmt.Errorf("reading the ClusterGroup and BundleNamespaceMapping CRDs: %w", err)
 		}
 		if definition == nil || definition.DeletionTimestamp != nil {
 			return true, nil
@@ -122,14 +122,14 @@ func (h *handler) toRemove(namespace, name string, existing []*fleet.BundleDeplo
 func (h *handler) keep(key string, d doubt, kept int) {
 	now := verdict{about: d.about, why: d.why, until: h.Clock.Now().Add(keptFor)}
 	if now.why == "" {
-		now.why = "it was of an earlier definition or namespace"
+		now.why = "its CRD or namespace was recreated"
 	}
 	before := h.state.bundles.update(key, func(s *bundleState) { s.kept = now }).kept
 	if before.about == now.about && before.why == now.why {
 		return
 	}
 	logrus.WithField("bundle", key).WithField("deployments", kept).
-		Warnf("A bundle is gone and %s: what it deployed stays on its clusters. To remove it, make the bundle again and delete it alone, or delete its BundleDeployments", now.why)
+		Warnf("A bundle was deleted and %s: its resources are kept on the downstream clusters. To remove them, recreate the bundle and delete only the bundle, or delete its BundleDeployments", now.why)
 }
 
 // isLeaving says that a deployment is being removed already.

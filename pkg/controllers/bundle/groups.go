@@ -7,7 +7,7 @@ import (
 )
 
 // groupsInDoubt is said of a cluster that keeps the version that it has.
-const groupsInDoubt = "it keeps what it has: the bundle chooses by ClusterGroups, and their workspace or a definition of Fleet's is being deleted"
+const groupsInDoubt = "left unchanged: the bundle targets ClusterGroups, and their workspace or a Fleet CRD is being deleted"
 
 // holdWhileGroupsGo takes out of a decision what may follow from groups that went with their workspace or their kind. A cluster
 // would fall to a later target, and lose what only the options of the earlier one had brought.

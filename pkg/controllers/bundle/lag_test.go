@@ -164,7 +164,7 @@ func TestTwoBundlesOfOneNameDoNotShareACluster(t *testing.T) {
 	}}})
 	w.bundles.Add(newBundle())
 	require.Error(t, w.look())
-	assert.Contains(t, w.readyMessage(), "belongs to the bundle of that name in namespace elsewhere")
+	assert.Contains(t, w.readyMessage(), "belongs to the bundle of the same name in namespace elsewhere")
 	assert.Equal(t, "elsewhere", w.deployment("a").Labels[fleet.BundleNamespaceLabel])
 }
 
@@ -180,7 +180,7 @@ func TestOfTwoBundlesOfOneNameTheLaterLaysNothingDown(t *testing.T) {
 	require.Error(t, w.look())
 	assert.Nil(t, w.secrets.Live(placeOf("a"), app), "values")
 	assert.Nil(t, w.secrets.Live(placeOf("a"), "pull"), "copies")
-	assert.Contains(t, w.readyMessage(), "belongs to the bundle of that name in namespace elsewhere")
+	assert.Contains(t, w.readyMessage(), "belongs to the bundle of the same name in namespace elsewhere")
 
 	w.deployments.Remove(placeOf("a"), app)
 	w.mustLook()

@@ -21,7 +21,7 @@ import (
 const lookAgain = 15 * time.Second
 
 // errNotGone says that a bundle has to wait for its deployments.
-var errNotGone = errors.New("its deployments are being removed")
+var errNotGone = errors.New("its BundleDeployments are being deleted")
 
 // leave removes a bundle from all clusters, then lets it go.
 func (h *handler) leave(bundle *fleet.Bundle) error {
@@ -44,7 +44,7 @@ func (h *handler) leave(bundle *fleet.Bundle) error {
 	updated := bundle.DeepCopy()
 	updated.Finalizers = slices.DeleteFunc(updated.Finalizers, func(f string) bool { return f == names.BundleFinalizer })
 	if _, err := h.Bundles.Update(updated); gone(err) != nil && !apierrors.IsConflict(err) {
-		return fmt.Errorf("dropping the finalizer: %w", err)
+		return fmt.Errorf("removing the finalizer: %w", err)
 	}
 	return nil
 }
@@ -61,7 +61,7 @@ func (h *handler) removeAll(namespace, name string, unseen bool) error {
 			fleet.BundleLabel: names.LabelValue(name), fleet.BundleNamespaceLabel: namespace,
 		}.String()})
 		if err != nil {
-			return fmt.Errorf("listing the deployments: %w", err)
+			return fmt.Errorf("listing BundleDeployments: %w", err)
 		}
 		for i := range list.Items {
 			if list.Items[i].Name == name {

@@ -44,7 +44,7 @@ func TestADeletedBundleGoesWhenItsDeploymentsAreGone(t *testing.T) {
 
 	w.deployments.Lag = true // the deployments go slowly
 	w.mustLook()
-	assert.Contains(t, w.readyMessage(), "False Leaving its deployments are being removed")
+	assert.Contains(t, w.readyMessage(), "False Leaving its BundleDeployments are being deleted")
 	assert.NotEmpty(t, w.bundles.Live(workspace, app).Finalizers)
 	w.takeCalls()
 	w.mustLook()

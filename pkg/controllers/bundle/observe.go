@@ -152,7 +152,7 @@ func (h *handler) candidates(bundle *fleet.Bundle, namespace string) ([]*fleet.C
 func (h *handler) existing(namespace, name string) ([]*fleet.BundleDeployment, error) {
 	cached, err := h.Deployments.Cache().GetByIndex(deploymentsByBundle, namespace+"/"+name)
 	if err != nil {
-		return nil, fmt.Errorf("listing the deployments: %w", err)
+		return nil, fmt.Errorf("listing BundleDeployments: %w", err)
 	}
 	all := make([]*fleet.BundleDeployment, 0, len(cached))
 	for _, bd := range cached {
@@ -245,7 +245,7 @@ func (h *handler) place(bundle *fleet.Bundle, c *fleet.Cluster, deployments map[
 	case err != nil:
 		return nil, fmt.Errorf("reading namespace %s: %w", p.namespace, err)
 	case ns == nil || !registration.IsPlaceOf(ns, c):
-		p.blocked = fmt.Sprintf("namespace %s, which the cluster's status names, is not there or is not the cluster's", p.namespace)
+		p.blocked = fmt.Sprintf("namespace %s in the cluster's status does not exist or does not belong to the cluster", p.namespace)
 		return p, nil
 	case ns.DeletionTimestamp != nil:
 		p.blocked = fmt.Sprintf("namespace %s is being deleted", p.namespace)
@@ -256,7 +256,7 @@ func (h *handler) place(bundle *fleet.Bundle, c *fleet.Cluster, deployments map[
 		}
 	}
 	if bd := p.deployment; bd != nil && bd.DeletionTimestamp != nil {
-		p.blocked = "an earlier deployment is still being removed"
+		p.blocked = "a previous BundleDeployment is still being deleted"
 	}
 	if clone, suspected := registration.CloneOf(c.Annotations); suspected {
 		p.blocked = clone.Message(c)

@@ -26,14 +26,14 @@ func (h *handler) observeLive(in *input, due []target.Removal) (*current, error)
 	now := &current{groups: map[string][]*fleet.ClusterGroup{}}
 	mappings, err := h.Mappings.List(in.bundle.Namespace, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("listing BundleNamespaceMappings before deployments are removed: %w", err)
+		return nil, fmt.Errorf("listing BundleNamespaceMappings before pruning BundleDeployments: %w", err)
 	}
 	for i := range mappings.Items {
 		now.mappings = append(now.mappings, &mappings.Items[i])
 	}
 	restrictions, err := h.Restrictions.List(in.bundle.Namespace, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("listing GitRepoRestrictions before deployments are removed: %w", err)
+		return nil, fmt.Errorf("listing GitRepoRestrictions before pruning BundleDeployments: %w", err)
 	}
 	for i := range restrictions.Items {
 		now.restrictions = append(now.restrictions, &restrictions.Items[i])
@@ -52,7 +52,7 @@ func (h *handler) observeNamespace(now *current, name string) error {
 	}
 	groups, err := h.Groups.List(name, metav1.ListOptions{})
 	if err != nil {
-		return fmt.Errorf("listing the cluster groups of %s before deployments are removed: %w", name, err)
+		return fmt.Errorf("listing the cluster groups of %s before pruning BundleDeployments: %w", name, err)
 	}
 	list := make([]*fleet.ClusterGroup, 0, len(groups.Items))
 	for i := range groups.Items {
@@ -61,7 +61,7 @@ func (h *handler) observeNamespace(now *current, name string) error {
 	now.groups[name] = list
 	namespace, err := found(h.Namespaces.Get(name, metav1.GetOptions{}))
 	if err != nil {
-		return fmt.Errorf("reading namespace %s before deployments are removed: %w", name, err)
+		return fmt.Errorf("reading namespace %s before pruning BundleDeployments: %w", name, err)
 	}
 	if namespace != nil {
 		now.namespaces = append(now.namespaces, namespace)

@@ -20,7 +20,7 @@ func (h *handler) prune(in *input, due []target.Removal) error {
 	}
 	live, err := found(h.Bundles.Get(in.bundle.Namespace, in.bundle.Name, metav1.GetOptions{}))
 	if err != nil {
-		return fmt.Errorf("reading the bundle before its deployments are removed: %w", err)
+		return fmt.Errorf("reading the bundle before pruning BundleDeployments: %w", err)
 	}
 	if live == nil || live.UID != in.bundle.UID || live.Generation != in.bundle.Generation || live.DeletionTimestamp != nil ||
 		!maps.Equal(live.Labels, in.bundle.Labels) {

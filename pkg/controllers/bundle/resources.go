@@ -76,8 +76,8 @@ func (h *handler) ensureContent(bundle *fleet.Bundle, res resources) error {
 	case apierrors.IsAlreadyExists(err):
 		return nil
 	case apierrors.IsInvalid(err) || apierrors.IsRequestEntityTooLargeError(err):
-		logrus.WithField("bundle", bundle.Namespace+"/"+bundle.Name).Warnf("The API server refuses the content: %v", err)
-		return &finalError{reason: "ContentRefused", err: fmt.Errorf("the API server refuses the bundle's content: %w", err)}
+		logrus.WithField("bundle", bundle.Namespace+"/"+bundle.Name).Warnf("The API server rejected the content: %v", err)
+		return &finalError{reason: "ContentRefused", err: fmt.Errorf("the API server rejected the bundle's content: %w", err)}
 	default:
 		return fmt.Errorf("creating Content %s: %w", res.content, err)
 	}
@@ -118,7 +118,7 @@ func (h *handler) repairContent(bundle *fleet.Bundle, cached *fleet.Content) err
 		if err != nil {
 			return fmt.Errorf("repairing Content %s: %w", cached.Name, err)
 		}
-		logrus.WithField("bundle", bundle.Namespace+"/"+bundle.Name).Warnf("A content is written anew: %v", damage)
+		logrus.WithField("bundle", bundle.Namespace+"/"+bundle.Name).Warnf("Repairing a Content: %v", damage)
 		live = written
 	}
 	h.state.contents.set(live.UID, live.Generation+1)

@@ -38,7 +38,7 @@ func (h *handler) sweepCopies(in *input) error {
 			continue
 		}
 		if err := h.sweepPlace(p.namespace); err != nil {
-			errs = append(errs, fmt.Errorf("copies in %s that nobody needs: %w", p.namespace, err))
+			errs = append(errs, fmt.Errorf("pruning unused copies in %s: %w", p.namespace, err))
 		}
 	}
 	return bounded(errs)
@@ -56,7 +56,7 @@ func (h *handler) sweepPlace(namespace string) error {
 	}
 	cached, err := h.Deployments.Cache().List(namespace, labels.Everything())
 	if err != nil {
-		return fmt.Errorf("listing its deployments: %w", err)
+		return fmt.Errorf("listing BundleDeployments: %w", err)
 	}
 	for _, bd := range cached {
 		copied = unneeded(copied, bd)
@@ -113,7 +113,7 @@ func (h *handler) provenLeft(namespace string, copied []left) ([]left, error) {
 	}
 	live, err := h.Deployments.List(namespace, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("listing its deployments: %w", err)
+		return nil, fmt.Errorf("listing BundleDeployments: %w", err)
 	}
 	for i := range live.Items {
 		copied = unneeded(copied, &live.Items[i])

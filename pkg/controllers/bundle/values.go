@@ -63,7 +63,7 @@ func (h *handler) writeSecret(have, want *corev1.Secret) error {
 			return fmt.Errorf("Secret %s/%s is a copy that the downstreamResources of a bundle name, or its helmSecretName, and the values of this one belong there: "+
 				"give the Secret that is copied another name, or the bundle", have.Namespace, have.Name)
 		case have.Type != want.Type:
-			return fmt.Errorf("Secret %s/%s has type %q and is somebody else's: remove it, or give the bundle another name", have.Namespace, have.Name, have.Type)
+			return fmt.Errorf("Secret %s/%s has type %q and does not belong to this bundle: delete it, or rename the bundle", have.Namespace, have.Name, have.Type)
 		case deployment.SameSecret(have, want):
 			return nil
 		default:

@@ -29,7 +29,7 @@ func (h *handler) release(bd *fleet.BundleDeployment) error {
 	updated.Finalizers = slices.DeleteFunc(updated.Finalizers, func(f string) bool { return f == names.BundleDeploymentFinalizer })
 	// A conflict is somebody else's write, whose event brings it back.
 	if _, err := h.Deployments.Update(updated); gone(err) != nil && !apierrors.IsConflict(err) {
-		return fmt.Errorf("dropping the finalizer: %w", err)
+		return fmt.Errorf("removing the finalizer: %w", err)
 	}
 	return nil
 }
@@ -64,7 +64,7 @@ func (h *handler) dropCopies(bd *fleet.BundleDeployment) error {
 	}
 	live, err := h.Deployments.List(bd.Namespace, metav1.ListOptions{})
 	if err != nil {
-		return fmt.Errorf("listing the deployments of %s: %w", bd.Namespace, err)
+		return fmt.Errorf("listing the BundleDeployments in %s: %w", bd.Namespace, err)
 	}
 	others := slices.DeleteFunc(live.Items, func(other fleet.BundleDeployment) bool {
 		return other.UID == bd.UID || other.DeletionTimestamp != nil

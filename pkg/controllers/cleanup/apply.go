@@ -141,6 +141,6 @@ func removed(kind string, obj metav1.Object, ref names.OwnerRef, err error) erro
 	if err != nil {
 		return fmt.Errorf("removing %s %s of %s: %w", kind, name, ref, err)
 	}
-	logrus.WithField("owner", ref.String()).Infof("Removed %s %s: what it was for does not need it any more", kind, name)
+	logrus.WithField("owner", ref.String()).Infof("Deleted orphaned %s %s", kind, name)
 	return nil
 }

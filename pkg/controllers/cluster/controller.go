@@ -225,7 +225,7 @@ func (h *handler) ensureLease(want *coordinationv1.Lease) error {
 	updated := live.DeepCopy()
 	updated.Labels, updated.Annotations = want.Labels, want.Annotations
 	if _, err := h.Leases.Update(updated); err != nil {
-		return fmt.Errorf("marking Lease %s/%s: %w", want.Namespace, want.Name, err)
+		return fmt.Errorf("updating the metadata of Lease %s/%s: %w", want.Namespace, want.Name, err)
 	}
 	return nil
 }

@@ -61,10 +61,10 @@ func decide(in input) decision {
 	case in.namespace == nil:
 		d.namespace = newNamespace(in.cluster, d.name)
 	case in.namespace.DeletionTimestamp != nil:
-		d.blocked = fmt.Sprintf("namespace %s is still being deleted; it is made anew when it is gone", d.name)
+		d.blocked = fmt.Sprintf("namespace %s is still being deleted; it will be recreated afterwards", d.name)
 		return d
 	case !registration.IsPlaceOf(in.namespace, in.cluster):
-		d.blocked = fmt.Sprintf("namespace %s belongs to another cluster (annotations %s, %s, %s). If that cluster, and everything of it, is gone for good, delete the namespace; else give this Cluster another name",
+		d.blocked = fmt.Sprintf("namespace %s belongs to another cluster (annotations %s, %s, %s). If that cluster and all its resources were permanently removed, delete the namespace; otherwise use a different name for this Cluster",
 			d.name, names.ClusterNamespaceAnnotation, names.ClusterAnnotation, names.OwnerAnnotation)
 		return d
 	}

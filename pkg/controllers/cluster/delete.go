@@ -41,7 +41,7 @@ func (h *handler) observeDeletion(cluster *fleet.Cluster) (deletion, error) {
 		return in, err
 	}
 	if in.accounts, err = h.Accounts.Cache().GetByIndex(accountsByCluster, cluster.Namespace+"/"+cluster.Name); err != nil {
-		return in, fmt.Errorf("listing accounts: %w", err)
+		return in, fmt.Errorf("listing ServiceAccounts: %w", err)
 	}
 	if len(in.accounts) > 0 {
 		return in, nil
@@ -128,7 +128,7 @@ func (h *handler) removeRegistrationFinalizers(r *fleet.ClusterRegistration) err
 	updated := r.DeepCopy()
 	updated.Finalizers = nil
 	if _, err := h.Registrations.Update(updated); err != nil && !apierrors.IsNotFound(err) {
-		return fmt.Errorf("taking the finalizers off registration %s: %w", r.Name, err)
+		return fmt.Errorf("removing the finalizers of ClusterRegistration %s: %w", r.Name, err)
 	}
 	return nil
 }
@@ -145,7 +145,7 @@ func (h *handler) removeLeaseFinalizers(namespace string) error {
 	updated := lease.DeepCopy()
 	updated.Finalizers = nil
 	if _, err := h.Leases.Update(updated); err != nil && !apierrors.IsNotFound(err) {
-		return fmt.Errorf("taking the finalizers off Lease %s/%s: %w", namespace, names.HeartbeatLease, err)
+		return fmt.Errorf("removing the finalizers of Lease %s/%s: %w", namespace, names.HeartbeatLease, err)
 	}
 	return nil
 }
@@ -174,7 +174,7 @@ func (h *handler) dropFinalizer(cluster *fleet.Cluster) error {
 	updated := cluster.DeepCopy()
 	updated.Finalizers = slices.DeleteFunc(updated.Finalizers, func(f string) bool { return f == names.ClusterFinalizer })
 	if _, err := h.Clusters.Update(updated); err != nil && !apierrors.IsNotFound(err) {
-		return fmt.Errorf("dropping the finalizer: %w", err)
+		return fmt.Errorf("removing the finalizer: %w", err)
 	}
 	return nil
 }
@@ -225,7 +225,7 @@ func decideDeletion(in deletion) deletionStep {
 		}
 	}
 	if n := len(f.registrations); n > 0 {
-		f.waiting = fmt.Sprintf("%d registration requests of the cluster are being deleted", n)
+		f.waiting = fmt.Sprintf("%d ClusterRegistrations of the cluster are being deleted", n)
 		return f
 	}
 	if n := len(in.accounts); n > 0 {
@@ -292,7 +292,7 @@ func (h *handler) observeRemoval(cluster *fleet.Cluster) (removal, error) {
 		return in, err
 	}
 	if ns == nil || ns.DeletionTimestamp != nil || !marked(ns, cluster) {
-		in.skipReason = "its namespace on the hub is gone"
+		in.skipReason = "its namespace on the hub no longer exists"
 		return in, nil
 	}
 	if in.deployments, err = h.removable(cluster, ns.Name); err != nil {
@@ -337,7 +337,7 @@ func (h *handler) hasAccess(cluster *fleet.Cluster) (bool, error) {
 	}
 	accounts, err := h.Accounts.Cache().GetByIndex(accountsByCluster, cluster.Namespace+"/"+cluster.Name)
 	if err != nil {
-		return false, fmt.Errorf("listing accounts: %w", err)
+		return false, fmt.Errorf("listing ServiceAccounts: %w", err)
 	}
 	return len(accounts) > 0 && slices.ContainsFunc(requests, func(r *fleet.ClusterRegistration) bool {
 		return r.Status.Granted && r.DeletionTimestamp == nil
@@ -353,7 +353,7 @@ func (h *handler) skipRemovalReason(workspace string) (string, error) {
 		return "", fmt.Errorf("reading namespace %s: %w", workspace, err)
 	}
 	if ns == nil || ns.DeletionTimestamp != nil {
-		return "the whole workspace " + workspace + " is deleted", nil
+		return "workspace " + workspace + " is being deleted", nil
 	}
 	for _, of := range []struct {
 		kind string
@@ -361,10 +361,10 @@ func (h *handler) skipRemovalReason(workspace string) (string, error) {
 	}{{"Clusters", h.ClusterDefinition}, {"Bundles", h.BundleDefinition}} {
 		definition, err := of.read(context.Background())
 		if err != nil {
-			return "", fmt.Errorf("reading the definition of %s: %w", of.kind, err)
+			return "", fmt.Errorf("reading the CRD for %s: %w", of.kind, err)
 		}
 		if definition == nil || definition.DeletionTimestamp != nil {
-			return "the definition of " + of.kind + " is deleted", nil
+			return "the CRD for " + of.kind + " is being deleted", nil
 		}
 	}
 	return "", nil
@@ -376,7 +376,7 @@ func (h *handler) applyRemoval(cluster *fleet.Cluster, step removalStep) error {
 		updated := cluster.DeepCopy()
 		metav1.SetMetaDataAnnotation(&updated.ObjectMeta, names.LeavingAnnotation, step.begin.Annotation())
 		if _, err := h.Clusters.Update(updated); err != nil {
-			return fmt.Errorf("noting that its bundles are being removed: %w", err)
+			return fmt.Errorf("recording the start of bundle removal: %w", err)
 		}
 		return nil // its own event goes on with it
 	}
@@ -397,7 +397,7 @@ func (h *handler) applyRemoval(cluster *fleet.Cluster, step removalStep) error {
 func (h *handler) stillRemoves(cluster *fleet.Cluster) (bool, error) {
 	live, err := kube.Optional(h.Clusters.Get(cluster.Namespace, cluster.Name, metav1.GetOptions{}))
 	if err != nil {
-		return false, fmt.Errorf("reading it before its bundles are removed: %w", err)
+		return false, fmt.Errorf("reading the Cluster before removing its bundles: %w", err)
 	}
 	return live != nil && live.UID == cluster.UID && registration.Removes(live, h.Config.Get().ClusterOnDelete), nil
 }
@@ -438,7 +438,7 @@ func decideRemoval(in removal) removalStep {
 	case in.isOver(noted, begun):
 		return removalStep{done: true}
 	case begun && !in.now.Before(ends):
-		return in.giveUp("the time for that ended at " + stamp(ends))
+		return in.giveUp("the removal timed out at " + stamp(ends))
 	case in.skipReason != "":
 		return in.giveUp(in.skipReason)
 	case !in.access && !begun && in.cluster.Status.Agent.LastSeen.IsZero():
@@ -452,7 +452,7 @@ func decideRemoval(in removal) removalStep {
 	open := slices.DeleteFunc(slices.Clone(in.deployments), func(bd *fleet.BundleDeployment) bool { return bd.DeletionTimestamp != nil })
 	return removalStep{
 		remove: open, ends: ends,
-		waiting: fmt.Sprintf("what bundles brought to the cluster is being removed, since %s and until %s at the latest: %s", stamp(noted.Since), stamp(ends), in.left()),
+		waiting: fmt.Sprintf("removing bundle resources from the cluster (started at %s, times out at %s): %s", stamp(noted.Since), stamp(ends), in.left()),
 	}
 }
 
@@ -472,7 +472,7 @@ func (in removal) isOver(noted registration.Leaving, begun bool) bool {
 
 // giveUp is the end of a removal that did not come to its own.
 func (in removal) giveUp(why string) removalStep {
-	return removalStep{done: true, incomplete: fmt.Sprintf("not all that bundles brought to the cluster is removed, and of the rest nothing will be, since %s: %s", why, in.left())}
+	return removalStep{done: true, incomplete: fmt.Sprintf("some bundle resources are left on the cluster because %s: %s", why, in.left())}
 }
 
 const (
@@ -489,13 +489,13 @@ func (in removal) left() string {
 			list = append(list, bd.Name)
 		}
 		slices.Sort(list)
-		said = append(said, fmt.Sprintf("%d BundleDeployments are still there (%s)", n, named(list, n)))
+		said = append(said, fmt.Sprintf("%d BundleDeployments still exist (%s)", n, named(list, n)))
 	}
 	switch b := in.cluster.Status.Agent.Bundles; {
 	case b == nil:
-		said = append(said, "its agent has not said what is left")
+		said = append(said, "its agent has not reported which bundles remain")
 	case b.Count <= 0:
-		said = append(said, "its agent has yet to say that nothing is left")
+		said = append(said, "its agent has not confirmed the removal yet")
 	case len(b.Removing) > 0:
 		said = append(said, fmt.Sprintf("its agent has yet to remove %d bundles (%s)", b.Count, named(b.Removing, b.Count)))
 	default:

@@ -51,7 +51,7 @@ func TestAClusterLeavesStepByStep(t *testing.T) {
 	assert.Equal(t, []string{"delete ClusterRegistration fleet-default/request-1", "updateStatus Cluster fleet-default/edge"}, h.writes())
 	reason, message := h.processed(t)
 	assert.Equal(t, "Leaving", reason)
-	assert.Contains(t, message, "registration requests")
+	assert.Contains(t, message, "ClusterRegistrations")
 
 	// The request is gone; its controller has not taken the account away yet.
 	require.NoError(t, h.look(t))
@@ -165,7 +165,7 @@ func TestLeavingTakesCredentialsFirst(t *testing.T) {
 
 	f := decideDeletion(deletion{cluster: c, registrations: []*fleet.ClusterRegistration{going, staying}, namespace: namespace(ownedBy(edgeUID))})
 	assert.Equal(t, []*fleet.ClusterRegistration{staying}, f.registrations)
-	assert.Contains(t, f.waiting, "1 registration requests")
+	assert.Contains(t, f.waiting, "1 ClusterRegistrations")
 	assert.False(t, f.done)
 	assert.Empty(t, f.places)
 
@@ -359,18 +359,18 @@ func TestWhoIsToKeepKeeps(t *testing.T) {
 			ws := namespace(nil)
 			ws.Name, ws.DeletionTimestamp = workspace, &metav1.Time{Time: now}
 			h.namespaces.Add(ws)
-		}, "whole workspace"},
-		"the kind is deleted": {func(_ *testing.T, h *hub) { h.definition = nil }, "definition of Bundles"},
+		}, "workspace fleet-default is being deleted"},
+		"the kind is deleted": {func(_ *testing.T, h *hub) { h.definition = nil }, "CRD for Bundles"},
 		"its own kind is being deleted": {func(_ *testing.T, h *hub) {
 			h.own.DeletionTimestamp = &metav1.Time{Time: now}
-		}, "definition of Clusters"},
-		"its namespace is gone": {func(_ *testing.T, h *hub) { h.namespaces.Remove("", place()) }, "namespace on the hub is gone"},
-		"a foreign namespace":   {func(_ *testing.T, h *hub) { h.namespaces.Add(namespace(ownedBy("uid-2"))) }, "namespace on the hub is gone"},
+		}, "CRD for Clusters"},
+		"its namespace is gone": {func(_ *testing.T, h *hub) { h.namespaces.Remove("", place()) }, "namespace on the hub no longer exists"},
+		"a foreign namespace":   {func(_ *testing.T, h *hub) { h.namespaces.Add(namespace(ownedBy("uid-2"))) }, "namespace on the hub no longer exists"},
 		"the namespace is going": {func(_ *testing.T, h *hub) {
 			ns := namespace(ownedBy(edgeUID))
 			ns.DeletionTimestamp = &metav1.Time{Time: now}
 			h.namespaces.Add(ns)
-		}, "namespace on the hub is gone"},
+		}, "namespace on the hub no longer exists"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := removingHub(t)
@@ -515,15 +515,15 @@ func TestTheEndOfARemoval(t *testing.T) {
 		"done says nothing while one is there":       {cluster: []func(*fleet.Cluster){begun, said(time.Second, 0)}, deployments: some, removes: true, waits: true},
 		"just before its time":                       {cluster: []func(*fleet.Cluster){begun}, after: timeout - time.Second, waits: true},
 		"its time is over":                           {cluster: []func(*fleet.Cluster){begun, said(time.Second, 2, "app", "db")}, after: timeout, done: true, incomplete: "2 bundles (app, db)"},
-		"its time is over for deployments":           {cluster: []func(*fleet.Cluster){begun}, deployments: some, after: timeout, done: true, incomplete: "1 BundleDeployments are still there (app)"},
-		"its time is over for an agent that is mute": {cluster: []func(*fleet.Cluster){begun}, after: timeout, done: true, incomplete: "has not said"},
-		"its time is over for the last word":         {cluster: []func(*fleet.Cluster){begun, said(-time.Minute, 0)}, after: timeout, done: true, incomplete: "yet to say"},
+		"its time is over for deployments":           {cluster: []func(*fleet.Cluster){begun}, deployments: some, after: timeout, done: true, incomplete: "1 BundleDeployments still exist (app)"},
+		"its time is over for an agent that is mute": {cluster: []func(*fleet.Cluster){begun}, after: timeout, done: true, incomplete: "has not reported"},
+		"its time is over for the last word":         {cluster: []func(*fleet.Cluster){begun, said(-time.Minute, 0)}, after: timeout, done: true, incomplete: "has not confirmed"},
 		"done, and its time is over":                 {cluster: []func(*fleet.Cluster){begun, said(time.Second, 0)}, after: 2 * timeout, done: true},
 		"the agent was cut off":                      {cluster: []func(*fleet.Cluster){begun}, cutOff: true, done: true, incomplete: "no access"},
 		"it was cut off before":                      {cluster: []func(*fleet.Cluster){said(-time.Hour, 1)}, deployments: some, cutOff: true, done: true, incomplete: "no access"},
 		"it never had one":                           {deployments: some, cutOff: true, done: true},
 		"it never had one, nor anything else":        {cutOff: true, done: true},
-		"the workspace goes":                         {deployments: some, skipReason: "the workspace goes", done: true, incomplete: "since the workspace goes"},
+		"the workspace goes":                         {deployments: some, skipReason: "the workspace goes", done: true, incomplete: "because the workspace goes"},
 		"the workspace goes, with nothing there":     {skipReason: "the workspace goes", done: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -555,8 +555,8 @@ func TestWhatIsBeingDeletedIsNotDeletedAgain(t *testing.T) {
 		deployments: []*fleet.BundleDeployment{going, staying},
 	})
 	assert.Equal(t, []*fleet.BundleDeployment{staying}, step.remove)
-	assert.Contains(t, step.waiting, "2 BundleDeployments are still there (going, staying)")
-	assert.Contains(t, step.waiting, "since 2026-03-01T12:00:00Z and until 2026-03-01T12:01:00Z")
+	assert.Contains(t, step.waiting, "2 BundleDeployments still exist (going, staying)")
+	assert.Contains(t, step.waiting, "started at 2026-03-01T12:00:00Z, times out at 2026-03-01T12:01:00Z")
 }
 
 // What an agent reports may be any text, and names of any number.
@@ -568,7 +568,7 @@ func TestWhatIsLeftIsSaidBriefly(t *testing.T) {
 		reported = append(reported, string(letter)+"\n"+strings.Repeat("x", 500))
 	}
 	in := removal{cluster: newCluster(prepare, deleted, said(0, 1000, reported...)), deployments: many}
-	assert.Contains(t, in.left(), "16 BundleDeployments are still there (a, b, c, d, e, and 11 more)")
+	assert.Contains(t, in.left(), "16 BundleDeployments still exist (a, b, c, d, e, and 11 more)")
 	assert.Contains(t, in.left(), "1000 bundles (a?x")
 	assert.Contains(t, in.left(), "and 995 more")
 	assert.Less(t, len(in.left()), 700)

@@ -43,7 +43,7 @@ func (h *handler) observeLeft(cluster *fleet.Cluster) (left, error) {
 	}
 	accounts, err := h.Accounts.Cache().GetByIndex(accountsByCluster, cluster.Namespace+"/"+cluster.Name)
 	if err != nil {
-		return l, fmt.Errorf("listing accounts: %w", err)
+		return l, fmt.Errorf("listing ServiceAccounts: %w", err)
 	}
 	l.accounts = len(accounts)
 	if l.any() || conditions.IsTrue(cluster.Status.Conditions, fleet.ClusterConditionRevoked) {
@@ -56,7 +56,7 @@ func (h *handler) observeLeft(cluster *fleet.Cluster) (left, error) {
 		name := names.Account(r.Name, string(r.UID))
 		live, err := kube.Optional(h.Accounts.Get(h.Names.Agents, name, metav1.GetOptions{}))
 		if err != nil {
-			return l, fmt.Errorf("reading account %s: %w", name, err)
+			return l, fmt.Errorf("reading ServiceAccount %s: %w", name, err)
 		}
 		if live != nil {
 			l.accounts++
@@ -84,10 +84,10 @@ func reportRevoked(status *fleet.ClusterStatus, c *fleet.Cluster, l left, now ti
 	case !c.Spec.Revoked:
 	case l.any():
 		conditions.SetCondition(&status.Conditions, fleet.ClusterConditionRevoked, metav1.ConditionFalse, reasonRevoking,
-			fmt.Sprintf("still to be taken away: grants of %d registration requests, %d accounts", l.grants, l.accounts), now)
+			fmt.Sprintf("still revoking the grants of %d ClusterRegistrations and %d ServiceAccounts", l.grants, l.accounts), now)
 	default:
 		conditions.SetCondition(&status.Conditions, fleet.ClusterConditionRevoked, metav1.ConditionTrue, reasonRevoked,
-			"nothing is left of what its agent was given; a watch on its BundleDeployments that was open goes on until it ends (fleet cluster revoke --cut-watches ends all)", now)
+			"the agent's credentials and permissions are revoked; watches already open on its BundleDeployments continue until they close (fleet cluster revoke --cut-watches closes them)", now)
 	}
 }
 
@@ -99,14 +99,14 @@ func reportReadmitted(status *fleet.ClusterStatus, c *fleet.Cluster, now time.Ti
 		return
 	}
 	changed := conditions.SetCondition(&status.Conditions, fleet.ClusterConditionRevoked, metav1.ConditionFalse, reasonReadmitted,
-		fmt.Sprintf("its namespace is %s now; its agent has to register anew", status.Namespace), now)
+		fmt.Sprintf("the cluster namespace is now %s; its agent must register again", status.Namespace), now)
 	if !changed {
 		return
 	}
 	conditions.SetCondition(&status.Conditions, fleet.ClusterConditionAgentConnected, metav1.ConditionFalse, reasonWaiting,
-		"the cluster was readmitted: waiting for its agent to register anew", now)
+		"the cluster was readmitted: waiting for its agent to register again", now)
 	if conditions.GetCondition(status.Conditions, fleet.ClusterConditionCredentialValid) != nil {
 		conditions.SetCondition(&status.Conditions, fleet.ClusterConditionCredentialValid, metav1.ConditionFalse, reasonRevoked,
-			"the cluster was revoked, and what its agent was given with it; the cluster is readmitted, its agent has to register anew", now)
+			"the cluster was readmitted after its credentials were revoked; its agent must register again", now)
 	}
 }

@@ -65,7 +65,7 @@ func TestARevokedClusterSaysWhatIsLeftUntilNothingIs(t *testing.T) {
 	c := h.condition(t, fleet.ClusterConditionRevoked)
 	assert.Equal(t, corev1.ConditionFalse, c.Status)
 	assert.Equal(t, "Revoking", c.Reason)
-	assert.Contains(t, c.Message, "1 registration requests, 1 accounts")
+	assert.Contains(t, c.Message, "1 ClusterRegistrations and 1 ServiceAccounts")
 	after, ordered := h.clusters.After(workspace, edge)
 	require.True(t, ordered, "a deletion that a broken watch missed names nobody")
 	assert.Equal(t, recheckInterval, after)
@@ -73,7 +73,7 @@ func TestARevokedClusterSaysWhatIsLeftUntilNothingIs(t *testing.T) {
 	r.Status.Granted = false
 	h.registrations.Add(r)
 	h.looks(t, 1)
-	assert.Contains(t, h.condition(t, fleet.ClusterConditionRevoked).Message, "0 registration requests, 1 accounts")
+	assert.Contains(t, h.condition(t, fleet.ClusterConditionRevoked).Message, "0 ClusterRegistrations and 1 ServiceAccounts")
 
 	// The cache shows no account any more, the API server still has it.
 	name := names.Account(r.Name, string(r.UID))

@@ -88,7 +88,7 @@ func (h *handler) onSharer(before, now *fleet.Cluster) {
 	}
 	others, err := h.leadingTo(slices.Concat(was, is), about)
 	if err != nil {
-		logrus.WithField("cluster", about.Namespace+"/"+about.Name).Errorf("Who leads to the same cluster could not be found out: %v", err)
+		logrus.WithField("cluster", about.Namespace+"/"+about.Name).Errorf("Failed to find Clusters that refer to the same downstream cluster: %v", err)
 		return
 	}
 	for _, c := range others[:min(len(others), maxWoken)] {
@@ -118,7 +118,7 @@ func sharers(workspace string, others []*fleet.Cluster) string {
 		text += fmt.Sprintf(" and %d more", more)
 	}
 	if elsewhere > 0 {
-		text = strings.TrimPrefix(fmt.Sprintf("%s, %d of other workspaces", text, elsewhere), ", ")
+		text = strings.TrimPrefix(fmt.Sprintf("%s, %d in other workspaces", text, elsewhere), ", ")
 	}
 	return text
 }
@@ -133,5 +133,5 @@ func reportShared(status *fleet.ClusterStatus, sharers string, now time.Time) {
 		return
 	}
 	conditions.SetCondition(&status.Conditions, fleet.ClusterConditionUnique, metav1.ConditionFalse, reasonShared,
-		fmt.Sprintf("the same cluster, by the UID of its kube-system, is behind other Clusters, %s: what the bundles of both deploy meets there; delete one of them unless two agents are meant", sharers), now)
+		fmt.Sprintf("other Clusters (%s) refer to the same downstream cluster (same kube-system UID), so their bundles may conflict; delete one of them unless you intend to run two agents", sharers), now)
 }

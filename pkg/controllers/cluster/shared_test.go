@@ -41,7 +41,7 @@ func TestOneClusterBehindTwoClustersIsShownOnBoth(t *testing.T) {
 	unique := h.condition(t, fleet.ClusterConditionUnique)
 	assert.Equal(t, corev1.ConditionFalse, unique.Status)
 	assert.Equal(t, "SharedCluster", unique.Reason)
-	assert.Contains(t, unique.Message, "is behind other Clusters, 1 of other workspaces:")
+	assert.Contains(t, unique.Message, "other Clusters (1 in other workspaces) refer to the same downstream cluster")
 	assert.NotContains(t, unique.Message, "twin", "who claims a UID is not told whose it is")
 	assert.NotContains(t, unique.Message, "stranger")
 
@@ -88,7 +88,7 @@ func TestWhoSharesIsNamedWithinBounds(t *testing.T) {
 		many = append(many, another("ws", name))
 	}
 	assert.Equal(t, "ws/a, ws/b, ws/c and 2 more", sharers("ws", many))
-	assert.Equal(t, "5 of other workspaces", sharers("other", many))
-	assert.Equal(t, "other/z, 5 of other workspaces", sharers("other", append(many, another("other", "z"))))
+	assert.Equal(t, "5 in other workspaces", sharers("other", many))
+	assert.Equal(t, "other/z, 5 in other workspaces", sharers("other", append(many, another("other", "z"))))
 	assert.Empty(t, sharers("ws", nil))
 }

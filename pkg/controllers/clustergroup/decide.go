@@ -22,7 +22,7 @@ const maxNamed = 10
 func selectorOf(group *fleet.ClusterGroup) (labels.Selector, error) {
 	selector, err := metav1.LabelSelectorAsSelector(group.Spec.Selector)
 	if err != nil {
-		return nil, fmt.Errorf("ClusterGroup %s/%s: spec.selector: %w; correct it, the group is empty until then", group.Namespace, group.Name, err)
+		return nil, fmt.Errorf("ClusterGroup %s/%s: spec.selector: %w; the group is empty until the selector is fixed", group.Namespace, group.Name, err)
 	}
 	return selector, nil
 }

@@ -116,19 +116,19 @@ func (e *takenError) Unwrap() error { return &e.importError }
 func takenBy(holder *fleet.Cluster, p place) *takenError {
 	owner := registration.AgentOwner{Cluster: string(holder.UID), Namespace: holder.Namespace, Name: holder.Name}
 	return &takenError{place: p, holder: owner, importError: importError{reason: reasonTaken, final: true, err: fmt.Errorf(
-		"namespace %s of the cluster holds the agent of Cluster %s/%s, whose kubeconfig leads to the same cluster: "+
-			"delete one of the two, or give one another spec.agentNamespace. The hub goes on when that Cluster has left it",
+		"downstream namespace %s already runs the agent of Cluster %s/%s, whose kubeconfig points to the same cluster: "+
+			"delete one of the Clusters, or give one a different spec.agentNamespace. The import continues when the namespace is released",
 		p.namespace, holder.Namespace, holder.Name)}}
 }
 
 func takenElsewhere(m mark, p place) *takenError {
-	who := "somebody whose mark this hub cannot read"
+	who := "an unknown owner (unreadable owner annotation)"
 	if m.readable {
-		who = fmt.Sprintf("another hub (UID of its kube-system %s, Cluster %s/%s)", m.owner.Hub, m.owner.Namespace, m.owner.Name)
+		who = fmt.Sprintf("another hub (kube-system UID %s, Cluster %s/%s)", m.owner.Hub, m.owner.Namespace, m.owner.Name)
 	}
 	return &takenError{place: p, importError: importError{reason: reasonTaken, final: true, err: errors.New(
-		"namespace " + p.namespace + " of the cluster was taken over by " + who + "; this hub leaves its agent alone. Delete this Cluster, " +
-			"or take the agent back: raise spec.redeployAgentGeneration, or remove annotation " + names.AgentOwnerAnnotation +
+		"namespace " + p.namespace + " of the cluster was taken over by " + who + "; this hub no longer manages the agent. Delete this Cluster, " +
+			"or reclaim the agent: increase spec.redeployAgentGeneration, or remove annotation " + names.AgentOwnerAnnotation +
 			" from that namespace")}}
 }
 
@@ -195,7 +195,7 @@ func (h *handler) look(ctx context.Context, d *clientfactory.Downstream, f facts
 			holder, err = nil, nil
 		}
 		if err != nil {
-			return s, fmt.Errorf("reading Cluster %s/%s, which has namespace %s of the cluster: %w", s.mark.owner.Namespace, s.mark.owner.Name, p.namespace, err)
+			return s, fmt.Errorf("reading Cluster %s/%s, which owns downstream namespace %s: %w", s.mark.owner.Namespace, s.mark.owner.Name, p.namespace, err)
 		}
 	}
 	s.claim, err = decideClaim(f, me, p, s.mark, holder)
@@ -225,7 +225,7 @@ func (h *handler) occupy(ctx context.Context, d *clientfactory.Downstream, f fac
 		}
 		again := apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) || s.namespace != nil && apierrors.IsNotFound(err)
 		if !again || try == claimTries {
-			return fmt.Errorf("marking namespace %s as this Cluster's: %w", s.place.namespace, err)
+			return fmt.Errorf("setting the owner annotation on namespace %s: %w", s.place.namespace, err)
 		}
 		if s, err = h.look(ctx, d, f, s.place); err != nil {
 			return err
@@ -244,7 +244,7 @@ func setMark(ctx context.Context, d *clientfactory.Downstream, s site, value *st
 		return err
 	}
 	if s.namespace.DeletionTimestamp != nil && value != nil {
-		return errors.New("it is being deleted; the hub tries again until it is gone")
+		return errors.New("it is being deleted; the hub retries until the deletion finishes")
 	}
 	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{
 		"resourceVersion": s.namespace.ResourceVersion,
@@ -262,7 +262,7 @@ func setMark(ctx context.Context, d *clientfactory.Downstream, s site, value *st
 func (h *handler) stillMine(ctx context.Context, d *clientfactory.Downstream, f facts, p place) error {
 	s, err := h.look(ctx, d, f, p)
 	if err == nil && s.claim != mine {
-		err = fmt.Errorf("the mark of namespace %s was taken off, or given up, while the agent was put there", p.namespace)
+		err = fmt.Errorf("the owner annotation of namespace %s was removed or released while the agent was being installed", p.namespace)
 	}
 	return err
 }

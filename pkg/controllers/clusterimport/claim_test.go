@@ -90,7 +90,7 @@ func TestWhoGetsAnAgentsNamespace(t *testing.T) {
 		"a rival's that left nothing": {healing, marks(ofRival), rival(func(c *fleet.Cluster) { c.Annotations = nil }), take, ""},
 		"a rival's that still leaves it": {healing, marks(ofRival), rival(recorded(registration.Import{
 			ClusterUID: here.clusterUID, Namespace: "agents", Previous: []string{system}, Time: now,
-		})), refuse, "has left it"},
+		})), refuse, "namespace is released"},
 
 		"another hub's, first import":            {fresh, marks(elsewhere), nil, take, ""},
 		"another hub's, healing":                 {healing, marks(elsewhere), nil, refuse, anotherHub},
@@ -109,11 +109,11 @@ func TestWhoGetsAnAgentsNamespace(t *testing.T) {
 		"its own that it was leaving":        {healing, marksLeaving(me), nil, take, ""},
 		"another hub's that leaves, healing": {healing, marksLeaving(elsewhere), nil, take, ""},
 		"another hub's that leaves, cut off": {cutOff("another"), marksLeaving(elsewhere), nil, take, ""},
-		"a rival's that is leaving":          {healing, marksLeaving(ofRival), rival(), refuse, "has left it"},
+		"a rival's that is leaving":          {healing, marksLeaving(ofRival), rival(), refuse, "namespace is released"},
 
 		"unreadable, first import": {fresh, map[string]string{names.AgentOwnerAnnotation: "{"}, nil, take, ""},
-		"unreadable, healing":      {healing, map[string]string{names.AgentOwnerAnnotation: "{"}, nil, refuse, "cannot read"},
-		"huge, healing":            {healing, huge, nil, refuse, "cannot read"},
+		"unreadable, healing":      {healing, map[string]string{names.AgentOwnerAnnotation: "{"}, nil, refuse, "unreadable owner annotation"},
+		"huge, healing":            {healing, huge, nil, refuse, "unreadable owner annotation"},
 		"huge, ordered":            {ordered, huge, nil, take, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -283,7 +283,7 @@ func TestAPlaceThatIsLostInTheMiddleIsLeft(t *testing.T) {
 			d.Intercept(nil)
 			assert.NotContains(t, d.objects(), "Secret cattle-fleet-system/fleet-agent-bootstrap")
 			if value == "" {
-				require.ErrorContains(t, err, "taken off", "a person may have meant it, and is asked no more: it is taken anew")
+				require.ErrorContains(t, err, "removed or released", "a person may have meant it, and is asked no more: it is taken anew")
 				h.work1(t)
 				assert.Equal(t, "Imported", h.imported(t).Reason)
 				return
@@ -312,7 +312,7 @@ func TestANamespaceThatIsBeingDeletedIsNotMarked(t *testing.T) {
 func TestMissingRightsOnNamespacesAreSaid(t *testing.T) {
 	for name, test := range map[string]struct{ method, path, says string }{
 		"get":    {http.MethodGet, "/api/v1/namespaces/" + system, "reading namespace " + system},
-		"create": {http.MethodPost, "/api/v1/namespaces", "marking namespace " + system},
+		"create": {http.MethodPost, "/api/v1/namespaces", "setting the owner annotation on namespace " + system},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h, d := importing(t)

@@ -125,7 +125,7 @@ func (h *handler) onChange(key string, cluster *fleet.Cluster) (*fleet.Cluster, 
 		return cluster, nil
 	}
 	if err != nil {
-		return cluster, fmt.Errorf("cluster %s: reading it: %w", key, err)
+		return cluster, fmt.Errorf("reading cluster %s: %w", key, err)
 	}
 	f, err := h.observe(cluster)
 	if err != nil {

@@ -158,11 +158,11 @@ func decideImport(f facts, t target) plan {
 	case !f.imported && f.record.Time.IsZero():
 		return due("first import", false)
 	case f.record.Superseded:
-		return plan{action: install, reason: "what the last import gave the agent was taken away", fresh: true, attempts: f.record.Attempts}
+		return plan{action: install, reason: "the credentials from the last import were revoked", fresh: true, attempts: f.record.Attempts}
 	case !f.imported && tornDown(c):
-		return due("the agent of the local cluster is wanted again", true)
+		return due("the local agent was re-enabled", true)
 	case !f.imported:
-		return plan{action: install, reason: "the last import did not come to its end", attempts: f.record.Attempts}
+		return plan{action: install, reason: "the last import did not finish", attempts: f.record.Attempts}
 	case f.record.Time.IsZero():
 		return due("it was imported by an earlier version", true)
 	case status.AgentConfigChanged:

@@ -71,7 +71,7 @@ func TestWhatMakesAnImportDue(t *testing.T) {
 		"never imported":                       {factsOf(cluster()), install, "first import", false},
 		"imported by the reference":            {factsOf(cluster(imported, func(c *fleet.Cluster) { c.Annotations = nil })), install, "earlier version", true},
 		"the record is unreadable":             {factsOf(cluster(imported, func(c *fleet.Cluster) { c.Annotations[names.ImportAnnotation] = "{" })), install, "earlier version", true},
-		"the last one ended half way":          {factsOf(cluster(imported, func(c *fleet.Cluster) { c.Status.AgentDeployedGeneration = nil })), install, "did not come to its end", false},
+		"the last one ended half way":          {factsOf(cluster(imported, func(c *fleet.Cluster) { c.Status.AgentDeployedGeneration = nil })), install, "did not finish", false},
 		"redeployAgentGeneration":              {factsOf(cluster(imported, func(c *fleet.Cluster) { c.Spec.RedeployAgentGeneration = 5 })), install, "redeployAgentGeneration", true},
 		"agentNamespace":                       {factsOf(cluster(imported, func(c *fleet.Cluster) { c.Spec.AgentNamespace = "agents" })), install, "agentNamespace", true},
 		"agentConfigChanged, by a person":      {factsOf(cluster(imported, func(c *fleet.Cluster) { c.Status.AgentConfigChanged = true })), install, "agentConfigChanged", true},

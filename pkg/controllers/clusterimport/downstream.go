@@ -125,7 +125,7 @@ func renewClass(ctx context.Context, d *clientfactory.Downstream, objects []runt
 			continue
 		}
 		if err := kube.Deleted(classes.Delete(ctx, want.Name, *kube.ByUID(have.UID))); err != nil {
-			return fmt.Errorf("removing PriorityClass %s to make it again: %w", want.Name, err)
+			return fmt.Errorf("deleting PriorityClass %s to recreate it: %w", want.Name, err)
 		}
 	}
 	return nil

@@ -41,7 +41,7 @@ func hubError(err error) error {
 	if err == nil || errors.As(err, &known) {
 		return err
 	}
-	return &importError{reason: reasonFailed, err: fmt.Errorf("on this hub, not on the cluster: %w; %s", err, triedAgain)}
+	return &importError{reason: reasonFailed, err: fmt.Errorf("error on the hub, not on the downstream cluster: %w; %s", err, triedAgain)}
 }
 
 // maxText bounds what a foreign cluster says, in characters.
@@ -63,26 +63,26 @@ func explain(err error, secret string, trust trusted) (reason, message string) {
 	}
 	switch {
 	case errors.Is(err, clientconfig.ErrLinkLocal):
-		return reasonBadKubeconfig, fmt.Sprintf("secret %s: %s; put an address there that the cluster is reached at from elsewhere; %s", secret, text, triedAgain)
+		return reasonBadKubeconfig, fmt.Sprintf("secret %s: %s; use an externally reachable address of the cluster; %s", secret, text, triedAgain)
 	case apierrors.IsUnauthorized(err):
-		return "KubeconfigRefused", fmt.Sprintf("the cluster refuses the credential of secret %s: %s; put a new one there", secret, text)
+		return "KubeconfigRefused", fmt.Sprintf("the cluster rejects the credential in secret %s: %s; update the secret with a valid credential", secret, text)
 	case apierrors.IsForbidden(err):
-		return "Forbidden", fmt.Sprintf("the account of secret %s may not install the agent: %s", secret, text)
+		return "Forbidden", fmt.Sprintf("the user in secret %s does not have permission to install the agent: %s", secret, text)
 	case errors.Is(err, context.DeadlineExceeded) || errors.As(err, &netErr):
 		return reasonUnreachable, unreachable(secret, text)
 	default:
-		return reasonFailed, fmt.Sprintf("the hub could not do its work on the cluster of secret %s: %s; correct what that names, "+
-			"or put a kubeconfig of another server there; %s", secret, text, triedAgain)
+		return reasonFailed, fmt.Sprintf("importing the cluster with secret %s failed: %s; fix this error, "+
+			"or update the secret with a kubeconfig for another server; %s", secret, text, triedAgain)
 	}
 }
 
 // triedAgain is what a failure that may pass by itself ends with.
-var triedAgain = fmt.Sprintf("the hub tries again by itself, at last every %.0f minutes", retryLast.Minutes())
+var triedAgain = fmt.Sprintf("the hub retries automatically, at intervals of up to %.0f minutes", retryLast.Minutes())
 
 // unreachable says of a cluster that nobody answers there.
 func unreachable(secret, text string) string {
-	return fmt.Sprintf("the cluster of secret %s cannot be reached: %s; see that the hub reaches the server which the kubeconfig names "+
-		"(address, firewall, proxy), or correct the kubeconfig there; %s", secret, text, triedAgain)
+	return fmt.Sprintf("the cluster of secret %s cannot be reached: %s; check that the hub can reach the "+
+		"server in the kubeconfig (address, firewall, proxy), or correct the kubeconfig; %s", secret, text, triedAgain)
 }
 
 // reportFailure reports a failure, and returns it with what a foreign cluster said bounded, as it goes into the log as well.
@@ -105,8 +105,8 @@ func (h *handler) reportFailure(ctx context.Context, f facts, done action, err e
 	switch {
 	case errors.Is(context.Cause(ctx), errTimeout):
 		// At which call that was differs from try to try, and is for the log alone.
-		reason, message = reasonUnreachable, unreachable(secret, fmt.Sprintf("it answers so slowly that an import was not done after %s", h.timeout))
-		said = message + "; at that time: " + plain(err)
+		reason, message = reasonUnreachable, unreachable(secret, fmt.Sprintf("the import timed out after %s", h.timeout))
+		said = message + "; last error: " + plain(err)
 	case ctx.Err() != nil:
 		return err // this hub stops, which says nothing of the cluster
 	}
@@ -169,7 +169,7 @@ func explainCertificate(err error, secret string, trust trusted) (reason, messag
 	case errors.As(err, &answered), errors.As(err, &proxy):
 		return "", ""
 	case errors.As(err, &hostname):
-		return "CertificateMismatch", fmt.Sprintf("the cluster's certificate is for another address than that of secret %s: %s; put an address into the kubeconfig that the certificate names, or set tls-server-name there", secret, plain(err))
+		return "CertificateMismatch", fmt.Sprintf("the cluster's certificate is not valid for the address in secret %s: %s; use an address listed in the certificate, or set tls-server-name in the kubeconfig", secret, plain(err))
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired && invalid.Cert != nil:
 		return reasonUntrusted, outOfTime(invalid.Cert, secret, trust.ca)
 	case errors.As(err, &unknown), errors.As(err, &invalid), errors.As(err, &failed):
@@ -181,20 +181,20 @@ func explainCertificate(err error, secret string, trust trusted) (reason, messag
 
 // outOfTime is for a certificate of which only the time is wrong. The error's own words have the time of day in them.
 func outOfTime(c *x509.Certificate, secret string, ca []*x509.Certificate) string {
-	what, remedy := "the certificate that the server of secret "+secret+" shows", "renew it on the cluster"
+	what, remedy := "the server certificate of the cluster in secret "+secret, "renew it on the cluster"
 	if slices.ContainsFunc(ca, c.Equal) {
-		what, remedy = "the CA of secret "+secret, "put the CA that follows into certificate-authority-data of the kubeconfig"
+		what, remedy = "the CA of secret "+secret, "put the new CA into certificate-authority-data of the kubeconfig"
 	}
-	return fmt.Sprintf("%s, %s, is good from %s to %s, and the hub's clock shows another time; %s, or correct the clock of the hub",
+	return fmt.Sprintf("%s, %s, has expired or is not yet valid (valid from %s to %s); %s, or correct the hub's clock",
 		what, expiry.DescribeCertificate(c), c.NotBefore.UTC().Format(time.RFC3339), c.NotAfter.UTC().Format(time.RFC3339), remedy)
 }
 
 func (t trusted) describe() string {
 	switch {
 	case len(t.ca) == 0:
-		return "one of the system's authorities (the kubeconfig has no CA)"
+		return "a system CA (the kubeconfig has no CA)"
 	case t.system:
-		return described(t.ca) + " or one of the system's authorities"
+		return described(t.ca) + " or a system CA"
 	}
 	return described(t.ca)
 }

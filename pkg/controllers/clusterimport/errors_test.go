@@ -52,15 +52,15 @@ func TestATroubleIsExplainedWithItsRemedy(t *testing.T) {
 		"wrong host":            {x509.HostnameError{Certificate: &x509.Certificate{}, Host: "x"}, "CertificateMismatch", []string{"ws/kubeconfig", "tls-server-name"}},
 		"not verified":          {&tls.CertificateVerificationError{Err: x509.ConstraintViolationError{}}, "UntrustedCertificate", []string{"ws/kubeconfig"}},
 		"x509 in words only":    {errors.New("tls: x509: certificate has expired"), "ImportFailed", []string{"expired", "ws/kubeconfig"}},
-		"401":                   {fmt.Errorf("get: %w", apierrors.NewUnauthorized("no")), "KubeconfigRefused", []string{"ws/kubeconfig", "put a new one"}},
+		"401":                   {fmt.Errorf("get: %w", apierrors.NewUnauthorized("no")), "KubeconfigRefused", []string{"ws/kubeconfig", "update the secret with a valid credential"}},
 		"403":                   {fmt.Errorf("apply: %w", apierrors.NewForbidden(resource, "fleet-agent", errors.New("quota"))), "Forbidden", []string{"ws/kubeconfig", "quota"}},
-		"deadline":              {fmt.Errorf("get: %w", context.DeadlineExceeded), "Unreachable", []string{"deadline", "ws/kubeconfig", "firewall", "tries again", "10 minutes"}},
+		"deadline":              {fmt.Errorf("get: %w", context.DeadlineExceeded), "Unreachable", []string{"deadline", "ws/kubeconfig", "firewall", "retries automatically", "10 minutes"}},
 		"network":               {&url.Error{Op: "Get", URL: "https://x", Err: dial}, "Unreachable", []string{"refused", "ws/kubeconfig", "correct the kubeconfig"}},
-		"a link's address":      {&url.Error{Op: "Get", URL: "https://x", Err: &net.OpError{Op: "dial", Net: "tcp", Err: clientconfig.ErrLinkLocal}}, "InvalidKubeconfig", []string{"ws/kubeconfig", "link-local", "tries again"}},
-		"our own 403":           {hubError(fmt.Errorf("creating token: %w", apierrors.NewForbidden(resource, "import-token", errors.New("quota")))), "ImportFailed", []string{"on this hub", "quota", "tries again"}},
-		"our own network":       {fmt.Errorf("noting: %w", hubError(&url.Error{Op: "Put", URL: "https://hub", Err: dial})), "ImportFailed", []string{"on this hub", "refused"}},
+		"a link's address":      {&url.Error{Op: "Get", URL: "https://x", Err: &net.OpError{Op: "dial", Net: "tcp", Err: clientconfig.ErrLinkLocal}}, "InvalidKubeconfig", []string{"ws/kubeconfig", "link-local", "retries automatically"}},
+		"our own 403":           {hubError(fmt.Errorf("creating token: %w", apierrors.NewForbidden(resource, "import-token", errors.New("quota")))), "ImportFailed", []string{"error on the hub", "quota", "retries automatically"}},
+		"our own network":       {fmt.Errorf("noting: %w", hubError(&url.Error{Op: "Put", URL: "https://hub", Err: dial})), "ImportFailed", []string{"error on the hub", "refused"}},
 		"ours, known":           {hubError(&importError{reason: "ImportTokenTaken", err: errors.New("taken")}), "ImportTokenTaken", []string{"taken"}},
-		"anything else":         {errors.New("surprise"), "ImportFailed", []string{"surprise", "ws/kubeconfig", "another server", "tries again"}},
+		"anything else":         {errors.New("surprise"), "ImportFailed", []string{"surprise", "ws/kubeconfig", "another server", "retries automatically"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			reason, message := explain(test.err, "ws/kubeconfig", trusted{})
@@ -137,7 +137,7 @@ func TestAFailureOnThisHubIsNotTheClusters(t *testing.T) {
 		}
 		require.Error(t, h.reconcile(t.Context(), key), call)
 		assert.Equal(t, "ImportFailed", h.imported(t).Reason, call)
-		assert.Contains(t, h.imported(t).Message, "on this hub", call)
+		assert.Contains(t, h.imported(t).Message, "error on the hub", call)
 		assert.Contains(t, h.imported(t).Message, "exceeded quota", call)
 		assert.Empty(t, d.Writes(), call)
 	}
@@ -211,11 +211,11 @@ func TestACertificateThatIsNotTrustedIsComparedWithTheExpected(t *testing.T) {
 		"another CA of the same name": {none.issue(t, "CA-B", -time.Hour, time.Hour).pem(), []*issuer{caB.issue(t, "served", -time.Hour, time.Hour), caB}, "UntrustedCertificate",
 			[]string{expiry.CertificateFingerprint(caB.cert)}},
 		"a certificate that has ended": {caA.pem(), []*issuer{caA.issue(t, "served", -2*time.Hour, -time.Hour)}, "UntrustedCertificate",
-			[]string{"the certificate that the server of secret", `"CN=served"`, "renew it on the cluster"}},
+			[]string{"the server certificate of the cluster in secret", `"CN=served"`, "renew it on the cluster"}},
 		"a certificate that is to begin": {caA.pem(), []*issuer{caA.issue(t, "served", time.Hour, 2*time.Hour)}, "UntrustedCertificate",
-			[]string{"correct the clock of the hub"}},
+			[]string{"correct the hub's clock"}},
 		"a CA that has ended": {ended.pem(), []*issuer{ended.issue(t, "served", -time.Hour, time.Hour)}, "UntrustedCertificate",
-			[]string{"the CA of secret fleet-default/kubeconfig", "put the CA that follows"}},
+			[]string{"the CA of secret fleet-default/kubeconfig", "put the new CA"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h, d := importing(t)
@@ -250,7 +250,7 @@ func TestWhoIsExpectedFollowsFromTheMode(t *testing.T) {
 	assert.NotContains(t, trusted{ca: ca[:1]}.describe(), "system")
 	assert.NotContains(t, trusted{ca: ca[:maxShown]}.describe(), "others")
 	assert.Contains(t, trusted{ca: ca}.describe(), "and others")
-	assert.Contains(t, trusted{ca: ca, system: true}.describe(), "or one of the system's authorities")
+	assert.Contains(t, trusted{ca: ca, system: true}.describe(), "or a system CA")
 	assert.Contains(t, trusted{system: true}.describe(), "has no CA")
 }
 
@@ -302,7 +302,7 @@ func TestAnEndedKubeconfigIsNamedAsTheLikelyCause(t *testing.T) {
 	})
 	require.Error(t, h.reconcile(t.Context(), key))
 	assert.Equal(t, "KubeconfigRefused", h.imported(t).Reason)
-	assert.Contains(t, h.imported(t).Message, "the credential of the kubeconfig ended at 2023-11-14T22:13:20Z")
+	assert.Contains(t, h.imported(t).Message, "the credential of the kubeconfig expired at 2023-11-14T22:13:20Z")
 	assert.Contains(t, h.imported(t).Message, "fleet-default/kubeconfig")
 	assert.NotContains(t, h.imported(t).Message, token)
 	assert.Equal(t, int64(1700000000), h.cluster().Status.Credential.KubeconfigExpires.Unix())

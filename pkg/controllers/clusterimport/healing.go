@@ -33,9 +33,9 @@ func decideHealing(f facts) *plan {
 	case isFalse(status.Conditions, fleet.ClusterConditionCredentialValid):
 		reason = "the agent's credential is no longer valid"
 	case registered && !connected:
-		reason = "the agent is silent"
+		reason = "the agent is offline"
 	case !registered && !f.accountLives:
-		reason = "the agent has not registered and its import account ended"
+		reason = "the agent has not registered and its import account expired"
 		if f.record.Attempts == 0 {
 			wait = 0 // what it was given is of no use: there is nothing to wait for
 		}

@@ -26,7 +26,7 @@ import (
 const staleCacheDelay = 500 * time.Millisecond
 
 // errTimeout is why the work of one look ended.
-var errTimeout = errors.New("an import took too long")
+var errTimeout = errors.New("the import timed out")
 
 // state is the observed state of a Cluster, with the plan for it. apply updates the plan with what it finds downstream.
 type state struct {

@@ -36,7 +36,7 @@ func (h *handler) pullSecrets(f facts, missing func(name, why string)) ([]*corev
 		case err != nil:
 			return nil, fmt.Errorf("reading pull secret %s/%s: %w", h.Names.System, ref.Name, err)
 		case !isPullSecret(source):
-			missing(ref.Name, fmt.Sprintf("is of type %.80q, which holds no access to images, and goes to no cluster: correct the name, or make it with kubectl create secret docker-registry", source.Type))
+			missing(ref.Name, fmt.Sprintf("has type %.80q, which is not an image pull secret type, and is not copied to any cluster: correct the name, or create it with kubectl create secret docker-registry", source.Type))
 		default:
 			found = append(found, source)
 		}
@@ -63,7 +63,7 @@ func (h *handler) isPulledWith(namespace, name string) bool {
 // copyPullSecrets brings the hub's own pull secrets to the agent.
 func (h *handler) copyPullSecrets(ctx context.Context, d *clientfactory.Downstream, f facts) error {
 	secrets, err := h.pullSecrets(f, func(name, why string) {
-		logrus.WithField("secret", h.Names.System+"/"+name).Warn("A pull secret of the configuration (imagePullSecrets) " + why)
+		logrus.WithField("secret", h.Names.System+"/"+name).Warn("A configured pull secret (imagePullSecrets) " + why)
 	})
 	if err != nil {
 		return err

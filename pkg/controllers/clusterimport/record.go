@@ -52,7 +52,7 @@ func replaces(f facts, s site) string {
 }
 
 // errConflict says that somebody else wrote to the Cluster first; the next try sees what.
-var errConflict = errors.New("the Cluster was changed meanwhile")
+var errConflict = errors.New("the Cluster was modified concurrently")
 
 // errGone ends an import whose Cluster went meanwhile.
 var errGone = errors.New("the Cluster was deleted")

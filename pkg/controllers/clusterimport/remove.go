@@ -32,7 +32,7 @@ func (h *handler) prune(ctx context.Context, d *clientfactory.Downstream, f fact
 			}
 			if !left {
 				logrus.WithFields(logrus.Fields{"cluster": f.cluster.Namespace + "/" + f.cluster.Name, "namespace": namespace}).
-					Info("The namespace that the agent has left is another's now; what is there is left alone")
+					Info("The agent's previous namespace has a new owner; skipping cleanup")
 			}
 		}
 	}
@@ -137,8 +137,8 @@ func (h *handler) teardown(ctx context.Context, d *clientfactory.Downstream, f f
 		return "", err
 	}
 	if uid != h.HubUID {
-		logrus.WithField("cluster", f.cluster.Namespace+"/"+f.cluster.Name).Warn("bootstrap.localAgentDisabled: the kubeconfig leads to another cluster than this hub; its agent is left alone")
-		return "the kubeconfig leads to another cluster than this hub, whose agent is left alone", nil
+		logrus.WithField("cluster", f.cluster.Namespace+"/"+f.cluster.Name).Warn("bootstrap.localAgentDisabled: the kubeconfig points to a cluster other than this hub; its agent is not removed")
+		return "the kubeconfig points to a cluster other than this hub; its agent is not removed", nil
 	}
 	if err := h.dropBundle(f.cluster); err != nil {
 		return "", hubError(err)
@@ -150,7 +150,7 @@ func (h *handler) teardown(ctx context.Context, d *clientfactory.Downstream, f f
 			return "", err
 		}
 		if !left {
-			what = fmt.Sprintf("namespace %s is another's (annotation %s there), whose agent is left alone", namespace, names.AgentOwnerAnnotation)
+			what = fmt.Sprintf("namespace %s has a different owner (annotation %s); its agent is not removed", namespace, names.AgentOwnerAnnotation)
 		}
 	}
 	return what, nil
@@ -158,9 +158,9 @@ func (h *handler) teardown(ctx context.Context, d *clientfactory.Downstream, f f
 
 var (
 	// errNotOwner ends a removal: the namespace is another's meanwhile.
-	errNotOwner = errors.New("the namespace is another's")
+	errNotOwner = errors.New("the namespace has a different owner")
 	// errOwnerChanged has a removal begin anew: the mark is not what it was, and is nobody else's.
-	errOwnerChanged = errors.New("its mark was changed while the agent was removed")
+	errOwnerChanged = errors.New("its owner annotation changed while the agent was being removed")
 )
 
 // vacate removes the agent from a namespace, and then the mark. A namespace that is another's meanwhile is left alone.
@@ -173,7 +173,7 @@ func (h *handler) vacate(ctx context.Context, d *clientfactory.Downstream, f fac
 		case errors.Is(err, errNotOwner):
 			return false, nil
 		case try == claimTries, !errors.Is(err, errOwnerChanged) && !apierrors.IsConflict(err):
-			return false, fmt.Errorf("leaving namespace %s: %w", namespace, err)
+			return false, fmt.Errorf("releasing namespace %s: %w", namespace, err)
 		}
 	}
 }
@@ -207,7 +207,7 @@ func (r removal) run(ctx context.Context) error {
 		return err
 	}
 	if err := setMark(ctx, r.d, s, nil); err != nil && !apierrors.IsNotFound(err) {
-		return fmt.Errorf("taking the mark off: %w", err)
+		return fmt.Errorf("removing the owner annotation: %w", err)
 	}
 	return nil
 }
@@ -243,7 +243,7 @@ func (r removal) announce(ctx context.Context, s site) (string, error) {
 		return "", errOwnerChanged
 	}
 	if err != nil {
-		return "", fmt.Errorf("marking that the agent leaves: %w", err)
+		return "", fmt.Errorf("recording the agent's removal in the owner annotation: %w", err)
 	}
 	return digest([]byte(value)), nil
 }
@@ -256,7 +256,7 @@ func (r removal) confirm(ctx context.Context, expected string) (site, error) {
 	case err != nil || s.mark.digest == expected:
 		return s, err
 	case s.mark.found && !s.mark.owner.Leaving:
-		return s, errors.New("an import of this Cluster has taken it anew while the agent was removed")
+		return s, errors.New("an import of this Cluster reclaimed it while the agent was being removed")
 	}
 	return s, errOwnerChanged
 }

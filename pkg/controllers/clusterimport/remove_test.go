@@ -228,7 +228,7 @@ func TestAnAgentThatIsPutBackMeanwhileIsSpared(t *testing.T) {
 		})
 		_, err := h.vacateFor(t, d, "old")
 		require.ErrorContains(t, err, "namespace old")
-		require.ErrorContains(t, err, "anew")
+		require.ErrorContains(t, err, "reclaimed")
 		assert.Equal(t, before, d.objects())
 		assert.Equal(t, own, d.ownerIn("old"))
 	}
@@ -272,7 +272,7 @@ func TestARemovalThatIsStirredTimeAndAgainIsTriedLater(t *testing.T) {
 		return false
 	})
 	left, err := h.vacateFor(t, d, "old")
-	require.ErrorContains(t, err, "namespace old: its mark was changed")
+	require.ErrorContains(t, err, "namespace old: its owner annotation changed")
 	assert.False(t, left)
 	assert.Equal(t, claimTries, changes)
 }
@@ -416,7 +416,7 @@ func TestTheLocalAgentsMarkGoesWithIt(t *testing.T) {
 	assert.Equal(t, before, d.objects())
 	c := conditions.GetCondition(h.clusters.Live("fleet-local", "local").Status.Conditions, fleet.ClusterConditionImported)
 	assert.Equal(t, "LocalAgentDisabled", c.Reason)
-	assert.Contains(t, c.Message, "left alone")
+	assert.Contains(t, c.Message, "its agent is not removed")
 }
 
 // It ends in the middle of an import whose Cluster was deleted: nothing more is put there.

@@ -51,7 +51,7 @@ func TestAnImportAsAWholeHasAnEnd(t *testing.T) {
 			assert.Less(t, time.Since(begin), callTimeout/2)
 			require.ErrorContains(t, err, "Unreachable")
 			assert.Equal(t, "Unreachable", h.imported(t).Reason)
-			assert.Contains(t, h.imported(t).Message, "not done after 300ms")
+			assert.Contains(t, h.imported(t).Message, "timed out after 300ms")
 			h.writes()
 			require.Error(t, h.reconcile(t.Context(), key))
 			assert.NotContains(t, h.writes(), noteStatus, "it reads the same wherever it was cut")

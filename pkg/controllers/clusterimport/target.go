@@ -36,7 +36,7 @@ func effectiveTarget(f facts) (target, *plan) {
 	case len(f.secret.Data[keyKubeconfig]) == 0:
 		return wait(reasonBadSecret, "secret %s has no kubeconfig under key %q", name, keyKubeconfig)
 	case f.config.AgentTLSMode != config.TLSStrict && f.config.AgentTLSMode != config.TLSSystemStore:
-		return wait(reasonTLSMode, "agentTLSMode %q of the hub's configuration is none of %q and %q", f.config.AgentTLSMode, config.TLSStrict, config.TLSSystemStore)
+		return wait(reasonTLSMode, "agentTLSMode %q in the hub's configuration must be %q or %q", f.config.AgentTLSMode, config.TLSStrict, config.TLSSystemStore)
 	case f.optionsError != nil:
 		return wait(reasonBadOptions, "%s", f.optionsError)
 	}
@@ -45,10 +45,10 @@ func effectiveTarget(f facts) (target, *plan) {
 		t.serverURL = f.config.APIServerURL
 	}
 	if t.serverURL == "" {
-		return wait(reasonNoServerURL, "no address of this hub is known for agents: set apiServerURL in the hub's configuration, or key %q in secret %s", keyServerURL, name)
+		return wait(reasonNoServerURL, "the hub's API server URL is not configured: set apiServerURL in the hub's configuration, or key %q in secret %s", keyServerURL, name)
 	}
 	if err := registration.ValidateServerURL(t.serverURL); err != nil {
-		return wait(reasonBadServerURL, "address of this hub for agents: %s", err)
+		return wait(reasonBadServerURL, "invalid hub API server URL: %s", err)
 	}
 	if problem := withoutCA(f, t.serverCA, name); problem != nil {
 		return target{}, problem
@@ -63,8 +63,8 @@ func withoutCA(f facts, ca []byte, secret string) *plan {
 			return nil
 		}
 		return &plan{action: await, reason: reasonNoServerCA, message: fmt.Sprintf(
-			"agents are to trust the given CA alone (agentTLSMode %q), and none is given: set apiServerCA in the hub's configuration, or key %q in secret %s, "+
-				"or agentTLSMode %q where the system's authorities vouch for this hub", config.TLSStrict, keyServerCA, secret, config.TLSSystemStore)}
+			"agentTLSMode %q requires a CA, but none is configured: set apiServerCA in the hub's configuration or key %q in secret %s, "+
+				"or use agentTLSMode %q if a system CA signed the hub's certificate", config.TLSStrict, keyServerCA, secret, config.TLSSystemStore)}
 	}
 	if x509.NewCertPool().AppendCertsFromPEM(ca) {
 		return nil
@@ -74,7 +74,7 @@ func withoutCA(f facts, ca []byte, secret string) *plan {
 		from = fmt.Sprintf("key %q of secret %s", keyServerCA, secret)
 	}
 	return &plan{action: await, reason: reasonBadServerCA, message: fmt.Sprintf(
-		"%s holds no certificate: put the CA of this hub there as PEM, one or more CERTIFICATE blocks, neither as DER nor encoded once more", from)}
+		"%s contains no certificate: set it to the hub's CA as PEM (one or more CERTIFICATE blocks), not DER or doubly base64-encoded", from)}
 }
 
 // withoutSecret says why there is no kubeconfig secret that may be used, nil where there is one.
@@ -86,8 +86,8 @@ func withoutSecret(f facts) *plan {
 	case f.secret != nil:
 		return nil
 	case f.cluster.Spec.KubeConfigSecret == "":
-		return &plan{action: await, reason: reasonNoSecret, message: "spec.kubeConfigSecret is empty; name the Secret that has a kubeconfig of the cluster"}
+		return &plan{action: await, reason: reasonNoSecret, message: "spec.kubeConfigSecret is empty; set it to the name of the Secret that contains the cluster's kubeconfig"}
 	}
 	return &plan{action: await, reason: reasonNoSecret, message: fmt.Sprintf(
-		"secret %s/%s (spec.kubeConfigSecret) does not exist; the hub goes on as soon as it does", f.secretNamespace, f.cluster.Spec.KubeConfigSecret)}
+		"secret %s/%s (spec.kubeConfigSecret) does not exist; the import continues when it is created", f.secretNamespace, f.cluster.Spec.KubeConfigSecret)}
 }

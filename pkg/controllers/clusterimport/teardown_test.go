@@ -70,7 +70,7 @@ func TestAClusterThatIsMerelyNamedLocalKeepsItsAgent(t *testing.T) {
 		assert.Equal(t, before, d.objects())
 		assert.Equal(t, 1, h.bundles.Len())
 		c := conditions.GetCondition(h.clusters.Live("fleet-local", "local").Status.Conditions, fleet.ClusterConditionImported)
-		assert.Contains(t, c.Message, "left alone")
+		assert.Contains(t, c.Message, "its agent is not removed")
 	}
 }
 

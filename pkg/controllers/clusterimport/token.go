@@ -33,7 +33,7 @@ func (h *handler) bootstrapFor(f facts, p plan) (*registration.Bootstrap, *fleet
 	}
 	if !ownedBy(token, c) {
 		return nil, nil, &importError{reason: "ImportTokenTaken", err: fmt.Errorf(
-			"ClusterRegistrationToken %s exists and was not made for this cluster; delete it", name)}
+			"ClusterRegistrationToken %s exists and was not created for this cluster; delete it", name)}
 	}
 	if spent(token, f, p) {
 		if err := h.supersede(f, p); err != nil {
@@ -108,7 +108,7 @@ func (h *handler) readValues(f facts, p plan, token *fleet.ClusterRegistrationTo
 		return nil, nil, fmt.Errorf("values of token %s: %w", token.Name, err)
 	}
 	if bootstrap.SystemRegistrationNamespace != f.namespaces.Registration {
-		return nil, nil, fmt.Errorf("token %s was made for registration namespace %s, this hub's is %s; delete the token", token.Name, bootstrap.SystemRegistrationNamespace, f.namespaces.Registration)
+		return nil, nil, fmt.Errorf("token %s was created for registration namespace %s, but this hub uses %s; delete the token", token.Name, bootstrap.SystemRegistrationNamespace, f.namespaces.Registration)
 	}
 	return &bootstrap, token, nil
 }

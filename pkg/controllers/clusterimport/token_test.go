@@ -123,7 +123,7 @@ func TestValuesThatAreNotThisTokensAreWaitedFor(t *testing.T) {
 func TestValuesThatAreWrongAreAnErrorWithoutTheToken(t *testing.T) {
 	for says, change := range map[string][2]string{
 		"registration namespace": {hubNames().Registration, "another-clusters-system"},
-		"no namespace":           {"clusterNamespace: " + workspace, "clusterNamespace: 'Not A Namespace'"},
+		"not a valid namespace":  {"clusterNamespace: " + workspace, "clusterNamespace: 'Not A Namespace'"},
 	} {
 		h := newHub(t)
 		h.tokens.Add(importToken())

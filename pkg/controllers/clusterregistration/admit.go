@@ -14,12 +14,12 @@ import (
 func checkToken(in input, cluster *fleet.Cluster) *decision {
 	label := in.request.Labels[names.RegistrationTokenLabel]
 	if in.token == nil {
-		d := refused(cluster, reasonTokenUnknown, "%s; make a new one (fleet token create) and give the agent its values", unknownToken(label, in.request.Namespace))
+		d := refused(cluster, reasonTokenUnknown, "%s; create a new token (fleet token create) and give the agent its values", unknownToken(label, in.request.Namespace))
 		return &d
 	}
 	if in.importAccountUID == "" {
 		return &decision{outcome: wait, cluster: cluster, reason: reasonWaitAccount,
-			message: fmt.Sprintf("the import account of token %s does not exist yet; condition Ready of the token says what it waits for", in.token.Name)}
+			message: fmt.Sprintf("the import account of token %s does not exist yet; see the token's Ready condition", in.token.Name)}
 	}
 	mismatch := checkRequester(in, cluster)
 	if mismatch != nil && in.request.Spec.Identity.Requester != "" {
@@ -43,7 +43,7 @@ func checkRequester(in input, cluster *fleet.Cluster) *decision {
 	if id.Requester == user {
 		return nil
 	}
-	d := refused(cluster, reasonRequesterMismatch, "spec.identity.requester is %.300q, but token %s belongs to %q; give the agent the values of the token as they are now", id.Requester, in.token.Name, user)
+	d := refused(cluster, reasonRequesterMismatch, "spec.identity.requester is %.300q, but token %s belongs to %q; give the agent the token's current values", id.Requester, in.token.Name, user)
 	return &d
 }
 
@@ -52,13 +52,13 @@ func checkRequester(in input, cluster *fleet.Cluster) *decision {
 func tokenAllows(in input, cluster *fleet.Cluster) string {
 	if in.tokenOwner != "" {
 		if cluster == nil || string(cluster.UID) != in.tokenOwner {
-			return fmt.Sprintf("token %s was made to import another cluster; give this agent the values of a token of its own (fleet token create)", in.token.Name)
+			return fmt.Sprintf("token %s was created to import another cluster; create a separate token for this agent (fleet token create)", in.token.Name)
 		}
 		return ""
 	}
 	limits := in.token.Spec
 	if len(limits.ClientIDs) > 0 && !slices.Contains(limits.ClientIDs, in.request.Spec.ClientID) {
-		return fmt.Sprintf("token %s is limited by spec.clientIDs to other clients; add this request's spec.clientID there, or give the agent another token", in.token.Name)
+		return fmt.Sprintf("token %s is limited by spec.clientIDs to other clients; add this ClusterRegistration's spec.clientID to the list, or give the agent another token", in.token.Name)
 	}
 	if limits.ClusterName != "" && cluster != nil && cluster.Name != limits.ClusterName {
 		return fmt.Sprintf("token %s is limited by spec.clusterName to cluster %s; give the agent the values of another token", in.token.Name, limits.ClusterName)
@@ -70,12 +70,12 @@ func tokenAllows(in input, cluster *fleet.Cluster) string {
 func checkAdmission(in input, cluster *fleet.Cluster) *decision {
 	if in.deniedTwin != nil && !approved(in.request) {
 		// The other's name stays out of it: who holds a registration token reads any request whose name he knows.
-		d := refused(cluster, reasonIdentityDenied, "another request of the same client with the same key is denied (`fleet registration list -n %s`): to let this one in, %s",
+		d := refused(cluster, reasonIdentityDenied, "another ClusterRegistration with the same client ID and key was denied (`fleet registration list -n %s`): to approve this one, run %s",
 			in.request.Namespace, verb("approve", in.request))
 		return &d
 	}
 	if in.config.Registration.RequireIdentity && offeredPin(in.request) == nil {
-		d := refused(cluster, reasonIdentityRequired, "the hub requires a key (registration.requireIdentity) and the agent sent none (spec.identity.publicKey); use an agent of this hub's version")
+		d := refused(cluster, reasonIdentityRequired, "the hub requires a key (registration.requireIdentity) and the agent sent none (spec.identity.publicKey); upgrade the agent to the hub's version")
 		return &d
 	}
 	if isUsedUp(in.token, in.request, in.config) {
@@ -83,7 +83,7 @@ func checkAdmission(in input, cluster *fleet.Cluster) *decision {
 		return &d
 	}
 	if in.token.Spec.RequireApproval && !approved(in.request) {
-		d := refused(cluster, reasonWaitApproval, "token %s asks for an approval (spec.requireApproval): %s, or %s", in.token.Name, verb("approve", in.request), verb("deny", in.request))
+		d := refused(cluster, reasonWaitApproval, "token %s requires approval (spec.requireApproval): run %s, or %s", in.token.Name, verb("approve", in.request), verb("deny", in.request))
 		return &d
 	}
 	return nil
@@ -165,12 +165,12 @@ func deniedMessage(in input) string {
 			approve = "approve --replace"
 		}
 	}
-	return message + "; to let it in after all, " + verb(approve, r)
+	return message + "; to approve it, run " + verb(approve, r)
 }
 
 func unknownToken(name, workspace string) string {
 	if name == "" {
-		return fmt.Sprintf("the request has no label %s, and no cluster of %s with its spec.clientID has an import token", names.RegistrationTokenLabel, workspace)
+		return fmt.Sprintf("the ClusterRegistration has no label %s, and no cluster in %s with its spec.clientID has an import token", names.RegistrationTokenLabel, workspace)
 	}
 	return fmt.Sprintf("registration token %q (label %s) does not exist in %s", name, names.RegistrationTokenLabel, workspace)
 }

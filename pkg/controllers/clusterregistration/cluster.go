@@ -150,14 +150,14 @@ var ofTheMoment = []int{http.StatusUnauthorized, http.StatusNotFound, http.Statu
 // itself; nil for a failure of the moment. What is forbidden may be allowed once a quota has room or a right is given, a
 // webhook that fails may answer again. What is invalid stays so: the Cluster follows from the request alone.
 func refusedCluster(name string, err error) (refusal *decision, passes bool) {
-	end := "correct in the agent's chart or on this hub what that names, then delete the request: its sender asks again"
+	end := "fix this error in the agent's chart values or on the hub, then delete the ClusterRegistration so that the agent retries"
 	switch code := statusOf(err); {
 	case code == http.StatusForbidden && !apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause), code == http.StatusInternalServerError:
-		passes, end = true, "the hub tries again by itself, ever more slowly: see to the quota, the right, the policy or the webhook that this names"
+		passes, end = true, "the hub retries with backoff: check the quota, permission, policy or webhook named in the error"
 	case code < http.StatusBadRequest, code >= http.StatusInternalServerError, slices.Contains(ofTheMoment, code):
 		return nil, false
 	}
-	d := refused(nil, reasonClusterRefused, "the API server of this hub does not take cluster %s: %s; %s", name, safetext.StableError(err.Error(), maxAnswer), end)
+	d := refused(nil, reasonClusterRefused, "the hub's API server rejected cluster %s: %s; %s", name, safetext.StableError(err.Error(), maxAnswer), end)
 	return &d, passes
 }
 

@@ -48,14 +48,14 @@ func TestAClusterThatTheAPIServerRefusesIsSaidOfTheRequest(t *testing.T) {
 		passes bool
 		says   []string
 	}{
-		"invalid":                     {invalid(), false, []string{"spec.agentEnvVars", "our policy", "then delete the request"}},
-		"a webhook, without a code":   {answeredWith(400, `admission webhook "names.example.com" denied the request: no`), false, []string{"names.example.com", "then delete the request"}},
+		"invalid":                     {invalid(), false, []string{"spec.agentEnvVars", "our policy", "then delete the ClusterRegistration"}},
+		"a webhook, without a code":   {answeredWith(400, `admission webhook "names.example.com" denied the request: no`), false, []string{"names.example.com", "then delete the ClusterRegistration"}},
 		"a webhook, with its own":     {answeredWith(418, `admission webhook "names.example.com" denied the request: tea`), false, []string{"tea"}},
 		"too large":                   {apierrors.NewRequestEntityTooLargeError("limit is 3145728"), false, []string{"limit"}},
 		"the workspace goes":          {forbidden("it is being terminated", metav1.StatusCause{Type: corev1.NamespaceTerminatingCause}), false, []string{"terminated"}},
-		"a quota":                     {forbidden("exceeded quota: clusters, used: count=10"), true, []string{"exceeded quota", "tries again by itself"}},
+		"a quota":                     {forbidden("exceeded quota: clusters, used: count=10"), true, []string{"exceeded quota", "retries with backoff"}},
 		"a right, or a policy":        {forbidden("ValidatingAdmissionPolicy 'p' denied request"), true, []string{"ValidatingAdmissionPolicy", "policy"}},
-		"a webhook that is not there": {apierrors.NewInternalError(errors.New(`failed calling webhook "w.example.com": no endpoints available`)), true, []string{"w.example.com", "tries again"}},
+		"a webhook that is not there": {apierrors.NewInternalError(errors.New(`failed calling webhook "w.example.com": no endpoints available`)), true, []string{"w.example.com", "the hub retries"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := alone(t)
@@ -174,7 +174,7 @@ func TestTheWordsOfARefusalAreBoundedAndPrintable(t *testing.T) {
 	d, _ := refusedCluster("c", forbidden(strings.Repeat("\x1b[2J\n漢", 10_000)))
 	assert.Less(t, len([]rune(d.message)), 1000)
 	assert.Equal(t, -1, strings.IndexFunc(d.message, func(r rune) bool { return !unicode.IsGraphic(r) }))
-	assert.Contains(t, d.message, "tries again by itself", "the way out is not cut")
+	assert.Contains(t, d.message, "retries with backoff", "the way out is not cut")
 }
 
 // It leads to nothing, and does not stay for ever.

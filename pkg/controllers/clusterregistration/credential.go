@@ -17,7 +17,7 @@ import (
 )
 
 // errForeignCredential says that the credential secret of a request's name is another request's.
-var errForeignCredential = errors.New("the credential secret belongs to another request")
+var errForeignCredential = errors.New("the credential secret belongs to another ClusterRegistration")
 
 // minter makes the credential of a grant. It is the one step of a grant that is no desired state: a token cannot be read
 // again, so that what was minted is written down in the secret that carries it.
@@ -96,7 +96,7 @@ func (m *minter) mint(ctx context.Context, in input, cluster *fleet.Cluster, nam
 	}
 	record, err := registration.NewRecord(minted.Token, m.Clock.Now(), minted.Expires)
 	if err != nil {
-		return nil, fleet.CredentialRecord{}, fmt.Errorf("reading the token that the API server gave: %w", err)
+		return nil, fleet.CredentialRecord{}, fmt.Errorf("parsing the token issued by the API server: %w", err)
 	}
 	credential := registration.Credential{
 		Token:               minted.Token,
@@ -109,7 +109,7 @@ func (m *minter) mint(ctx context.Context, in input, cluster *fleet.Cluster, nam
 		credential.HubUID = m.hubUID
 		credential.SealedToken, err = registration.Seal(binding(in, m.hubUID), minted.Token)
 		if err != nil {
-			return nil, fleet.CredentialRecord{}, fmt.Errorf("sealing the credential: %w", err)
+			return nil, fleet.CredentialRecord{}, fmt.Errorf("encrypting the credential: %w", err)
 		}
 		credential.Token = ""
 	}

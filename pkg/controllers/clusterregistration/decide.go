@@ -128,7 +128,7 @@ func decide(in input) decision { return enforceLimit(in, answer(in)) }
 func answer(in input) decision {
 	r := in.request
 	if r.DeletionTimestamp != nil {
-		return decision{outcome: revoke, reason: reasonDeleted, message: "the request is being deleted"}
+		return decision{outcome: revoke, reason: reasonDeleted, message: "the ClusterRegistration is being deleted"}
 	}
 	if denied(r) {
 		return decision{outcome: revoke, reason: reasonDenied, message: deniedMessage(in)}
@@ -147,11 +147,11 @@ func answer(in input) decision {
 		return decision{outcome: revoke, cluster: cluster, reason: reasonRevoked, forget: true}
 	}
 	if err := registration.ValidateRequest(r); err != nil {
-		return refused(nil, reasonInvalid, "%s; correct that in what sent this request, then delete the request: its sender asks again",
+		return refused(nil, reasonInvalid, "%s; fix the agent's configuration, then delete the ClusterRegistration so that the agent retries",
 			strings.ReplaceAll(err.Error(), "\n", "; "))
 	}
 	if in.accountTaken {
-		return refused(nil, reasonAccountConflict, "service account %s/%s belongs to another request; the agent asks again under another name by itself", in.namespaces.Agents, account(r))
+		return refused(nil, reasonAccountConflict, "service account %s/%s belongs to another ClusterRegistration; the agent retries automatically with a new name", in.namespaces.Agents, account(r))
 	}
 	if d != nil {
 		return *d
@@ -177,7 +177,7 @@ func refused(c *fleet.Cluster, reason, format string, args ...any) decision {
 
 func revoked(c *fleet.Cluster) decision {
 	return decision{outcome: revoke, cluster: c, reason: reasonRevoked,
-		message: fmt.Sprintf("cluster %s is revoked (spec.revoked); when that is taken off, its agent has to register anew", c.Name)}
+		message: fmt.Sprintf("cluster %s is revoked (spec.revoked); after it is readmitted, its agent must register again", c.Name)}
 }
 
 // wasRevoked says that a request lost what it was granted because its cluster was revoked. When that one is readmitted, its
@@ -202,12 +202,12 @@ func findCluster(in input) (*fleet.Cluster, *decision) {
 		return oldest(in.sameClient), nil
 	case before != "":
 		// The request had a Cluster and that one is gone: it is not made anew, or a deleted cluster would come back.
-		return nil, &decision{outcome: revoke, reason: reasonClusterGone, forget: true, message: fmt.Sprintf("cluster %s is gone; its agent asks again by itself while its registration token lives", before)}
+		return nil, &decision{outcome: revoke, reason: reasonClusterGone, forget: true, message: fmt.Sprintf("cluster %s was deleted; its agent retries automatically while its registration token is valid", before)}
 	case in.byName != nil && in.byName.DeletionTimestamp != nil:
 		return nil, &decision{outcome: wait, reason: reasonWaitDeletion,
-			message: fmt.Sprintf("cluster %s of the same name is still being deleted; its condition Processed says what that waits for", in.byName.Name)}
+			message: fmt.Sprintf("cluster %s of the same name is still being deleted; see its Processed condition", in.byName.Name)}
 	case in.byName != nil:
-		d := refused(nil, reasonNameTaken, "cluster %s exists and its spec.clientID is another than this request's; delete that cluster, or give the agent's chart another clientID", in.byName.Name)
+		d := refused(nil, reasonNameTaken, "cluster %s already exists with a different spec.clientID; delete that cluster, or set a different clientID in the agent's chart", in.byName.Name)
 		return nil, &d
 	}
 	return nil, nil
@@ -253,7 +253,7 @@ func decideGrant(in input, cluster *fleet.Cluster) decision {
 	}
 	if !in.placed[cluster.UID] {
 		return decision{outcome: wait, cluster: cluster, reason: reasonWaitNamespace,
-			message: fmt.Sprintf("the namespace of cluster %s is not there yet, or belongs to another; condition Processed of the cluster says what to do", cluster.Name)}
+			message: fmt.Sprintf("the namespace of cluster %s does not exist yet or belongs to another cluster; see the cluster's Processed condition", cluster.Name)}
 	}
 	return decision{outcome: grant, cluster: cluster, pin: pin, reason: reasonGranted}
 }

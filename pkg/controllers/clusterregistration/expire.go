@@ -124,7 +124,7 @@ func (h *handler) deleteExpired(in input, d decision) (done bool, err error) {
 	if err != nil {
 		return false, fmt.Errorf("deleting it after registration.ttlUngranted: %w", err)
 	}
-	logrus.WithField("request", r.Namespace+"/"+r.Name).Infof("Deleted a request that led to nothing: registration.ttlUngranted (%s) is over", ungrantedTTL(in.config))
+	logrus.WithField("request", r.Namespace+"/"+r.Name).Infof("Deleted an ungranted ClusterRegistration: registration.ttlUngranted (%s) expired", ungrantedTTL(in.config))
 	return true, nil
 }
 

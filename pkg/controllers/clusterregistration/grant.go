@@ -165,17 +165,17 @@ func reportCredential(status *fleet.ClusterRegistrationStatus, in input, d decis
 	case used:
 		registration.SetInUse(status, now)
 	case record != nil:
-		set(metav1.ConditionTrue, "Ready", "the credential waits for the agent; it "+endOfRecord(record))
+		set(metav1.ConditionTrue, "Ready", "the credential is ready for the agent; it "+endOfRecord(record))
 	case d.pending:
-		set(metav1.ConditionFalse, reasonTokenPending, "a token without an end is being made by the API server's controllers (agentCredential.onShortLifetime: secret)")
+		set(metav1.ConditionFalse, reasonTokenPending, "waiting for kube-controller-manager to issue a non-expiring token (agentCredential.onShortLifetime: secret)")
 	case in.importAccountUID == "":
-		set(metav1.ConditionFalse, reasonImportAccountGone, "the import account ended before the agent took the credential; give the agent the values of a new token")
+		set(metav1.ConditionFalse, reasonImportAccountGone, "the import account expired or was deleted before the agent fetched the credential; give the agent the values of a new token")
 	}
 }
 
 func endOfRecord(record *fleet.CredentialRecord) string {
 	if record.Expires == nil {
-		return "has no end"
+		return "does not expire"
 	}
-	return "ends " + record.Expires.UTC().Format(time.RFC3339)
+	return "expires at " + record.Expires.UTC().Format(time.RFC3339)
 }

@@ -25,11 +25,11 @@ func enforceLimit(in input, d decision) decision {
 	if !leadsNowhere(d) || r.Status.Granted || approved(r) || isKept(r) || in.ungranted < maxUngranted(in.config) {
 		return d
 	}
-	whose := "of this workspace that name no token which exists"
+	whose := "without an existing token in this workspace"
 	if in.token != nil {
-		whose = "that name token " + in.token.Name
+		whose = "for token " + in.token.Name
 	}
-	return refused(d.cluster, reasonTooMany, "%d requests %s, or more, lead to nothing and are kept (registration.maxUngranted): this one is deleted after %s, and its agent asks again; answer or delete the others. It is not granted as: %s: %s",
+	return refused(d.cluster, reasonTooMany, "the limit of %d ungranted ClusterRegistrations %s is reached (registration.maxUngranted): this one will be deleted after %s and its agent will retry; approve or delete the others. Not granted because: %s: %s",
 		maxUngranted(in.config), whose, overLimitTTL, d.reason, d.message)
 }
 
@@ -120,15 +120,15 @@ func (h *handler) reportLimit(token *fleet.ClusterRegistrationToken) error {
 	status, reason, message := metav1.ConditionTrue, "", ""
 	if crowded {
 		status, reason = metav1.ConditionFalse, reasonTooMany
-		message = fmt.Sprintf("%d requests of this token lead to nothing and are kept (registration.maxUngranted): more are not, until a tenth of them is answered or gone. "+
-			"Those that can be granted are granted all the same. See fleet registration list; if nobody knows them, the token leaked: delete it and make another", most)
+		message = fmt.Sprintf("the limit of %d ungranted ClusterRegistrations for this token is reached (registration.maxUngranted): further ones are deleted until a tenth of them are resolved or deleted. "+
+			"Valid registrations are still granted. See fleet registration list; if you do not recognize them, the token has leaked: delete it and create a new one", most)
 	}
 	now := h.Clock.Now()
 	_, err = kube.UpdateStatus(h.Tokens, token.Namespace, token.Name, kube.ClusterRegistrationTokenStatus, func(s *fleet.ClusterRegistrationTokenStatus) {
 		conditions.SetCondition(&s.Conditions, fleet.TokenConditionRequestsAccepted, status, reason, message, now)
 	})
 	if err != nil {
-		return fmt.Errorf("telling of the requests of token %s: %w", token.Name, err)
+		return fmt.Errorf("reporting the ungranted ClusterRegistrations of token %s: %w", token.Name, err)
 	}
 	return nil
 }
@@ -152,7 +152,7 @@ func isUsedUp(token *fleet.ClusterRegistrationToken, r *fleet.ClusterRegistratio
 }
 
 func usedUp(token *fleet.ClusterRegistrationToken, cluster *fleet.Cluster, c config.Config) decision {
-	return refused(cluster, reasonTokenUsedUp, "token %s has granted as many requests as it may (%s); raise spec.maxUses, or give the agent the values of another token (fleet token create)",
+	return refused(cluster, reasonTokenUsedUp, "token %s has reached its usage limit (%s); increase spec.maxUses, or give the agent the values of another token (fleet token create)",
 		token.Name, registration.UseLimitText(token, c))
 }
 
@@ -182,7 +182,7 @@ func (h *handler) countUse(s *state) (full bool, err error) {
 			return false, fmt.Errorf("reading token %s: %w", in.token.Name, err)
 		}
 		if token.UID != in.token.UID {
-			return false, fmt.Errorf("token %s was made anew meanwhile", in.token.Name)
+			return false, fmt.Errorf("token %s was recreated concurrently", in.token.Name)
 		}
 	}
 }

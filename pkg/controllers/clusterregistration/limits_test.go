@@ -54,7 +54,7 @@ func TestOfATokenOnlySoManyRequestsAreKeptThatLeadToNothing(t *testing.T) {
 	}
 	d := decide(asked(request(), conflict, crowded(10)))
 	assert.Equal(t, refuse, d.outcome)
-	for _, part := range []string{"10 requests", "import-token-edge", "registration.maxUngranted", "1m0s", "IdentityConflict: cluster edge is bound"} {
+	for _, part := range []string{"10 ungranted ClusterRegistrations", "import-token-edge", "registration.maxUngranted", "1m0s", "IdentityConflict: cluster edge is bound"} {
 		assert.Contains(t, d.message, part)
 	}
 	assert.Equal(t, d.message, decide(asked(request(), conflict, crowded(11))).message, "the same however many there are")

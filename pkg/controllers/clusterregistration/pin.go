@@ -25,7 +25,7 @@ func decidePin(in input, cluster *fleet.Cluster) (*registration.Pin, *decision) 
 	case replaces(in.request) && (pinned == nil || offered == nil || !offered.Same(*pinned)):
 		return boundPin(in.request), nil
 	case pinned == nil && fromElsewhere(offered, cluster):
-		d := refused(cluster, reasonIdentityConflict, "the hub imported cluster %s and found another cluster there than %s; the request is not from the agent that the hub put there; to bind the cluster to it all the same, %s, else %s",
+		d := refused(cluster, reasonIdentityConflict, "the hub imported cluster %s, and its UID does not match %s; the ClusterRegistration is not from the agent that the hub installed; to bind the cluster to it anyway, run %s, otherwise %s",
 			cluster.Name, describe(offered), verb("approve --replace", in.request), verb("deny", in.request))
 		return nil, &d
 	case pinned == nil && !inUse(cluster):
@@ -42,7 +42,7 @@ func decidePin(in input, cluster *fleet.Cluster) (*registration.Pin, *decision) 
 	}
 	// Whoever sent the request reads this: to whom the cluster is bound stands on the Cluster, which he cannot read.
 	d := refused(cluster, reasonIdentityConflict,
-		"cluster %s is bound to another identity (annotation fleet.cattle.io/identity of the Cluster), the request brings %s; if it is the same cluster with a new agent, %s, else %s",
+		"cluster %s is bound to another identity (annotation fleet.cattle.io/identity of the Cluster), but the ClusterRegistration has %s; if it is the same cluster with a new agent, run %s, otherwise %s",
 		cluster.Name, describe(offered),
 		verb("approve --replace", in.request), verb("deny", in.request))
 	return nil, &d
@@ -106,26 +106,26 @@ type provenance interface {
 // onProvenance has the requests looked at again for which it may count where they come from.
 func (h *handler) onProvenance() {
 	if err := h.enqueueOpen(); err != nil {
-		logrus.Errorf("Looking at registration requests again: %v", err) // the list is of a cache
+		logrus.Errorf("Failed to requeue ClusterRegistrations: %v", err) // the list is of a cache
 	}
 }
 
 // checkOrigin is asked where a grant rests on the request's word for whose token it came with, and could harm a cluster that
 // is there: one that is bound to another key, or whose agent is connected. The word counts if the API server checks it.
 func checkOrigin(in input, cluster *fleet.Cluster) *decision {
-	why := fmt.Sprintf("it names no token (label %s)", names.RegistrationTokenLabel)
+	why := fmt.Sprintf("it does not specify a token (label %s)", names.RegistrationTokenLabel)
 	if in.request.Labels[names.RegistrationTokenLabel] != "" {
 		switch {
 		case in.provenance.Enforced():
 			return nil
 		case !in.provenance.Known():
 			return &decision{outcome: wait, cluster: cluster, reason: reasonWaitProvenance,
-				message: "the hub has begun to find out whether the origin of requests is checked; it goes on by itself"}
+				message: "waiting for the hub to verify that ClusterRegistration provenance is enforced; no action is needed"}
 		}
-		why = fmt.Sprintf("the API server does not check which token a request comes with (%s: condition ProvenanceEnforced of the token says what to do)", in.provenance.Reason)
+		why = fmt.Sprintf("the API server does not verify which token created a ClusterRegistration (%s: see the token's ProvenanceEnforced condition)", in.provenance.Reason)
 	}
 	d := refused(cluster, reasonIdentityConflict,
-		"cluster %s has an agent already, and nothing proves that the request, which brings %s, is from it: %s; if it is the same cluster with a new agent, %s, else %s",
+		"cluster %s already has an agent, and this ClusterRegistration (%s) cannot be verified to come from it: %s; if it is the same cluster with a new agent, run %s, otherwise %s",
 		cluster.Name, describe(offeredPin(in.request)), why, verb("approve --replace", in.request), verb("deny", in.request))
 	return &d
 }

@@ -68,7 +68,7 @@ func TestAConflictSaysWhatTheRequestBringsAndWhatToDo(t *testing.T) {
 	assert.Equal(t, "IdentityConflict", d.reason)
 	for _, part := range []string{
 		"bound to another identity", agentKey.Fingerprint(), downUID,
-		"`fleet registration approve --replace request-1 -n fleet-default`, else `fleet registration deny request-1 -n fleet-default`",
+		"`fleet registration approve --replace request-1 -n fleet-default`, otherwise `fleet registration deny request-1 -n fleet-default`",
 	} {
 		assert.Contains(t, d.message, part)
 	}
@@ -193,7 +193,7 @@ func TestWhereTheOriginIsNotCheckedOnlyTheKeyProvesAnything(t *testing.T) {
 
 func TestAConflictOfUnknownOriginSaysWhyAndWhatToDo(t *testing.T) {
 	d := decide(asked(request(), toCluster(cluster(connected)), originIs(unchecked)))
-	for _, part := range []string{"cluster edge", agentKey.Fingerprint(), "NotServed", "ProvenanceEnforced", "`fleet registration approve --replace request-1 -n fleet-default`, else `fleet registration deny request-1 -n fleet-default`"} {
+	for _, part := range []string{"cluster edge", agentKey.Fingerprint(), "NotServed", "ProvenanceEnforced", "`fleet registration approve --replace request-1 -n fleet-default`, otherwise `fleet registration deny request-1 -n fleet-default`"} {
 		assert.Contains(t, d.message, part)
 	}
 	d = decide(asked(request(unlabelled, keyless), toCluster(cluster(connected))))

@@ -31,10 +31,10 @@ func (h *handler) cleanupDeleted(key relatedresource.Key) error {
 // pruneGrant removes all that a request was given: bindings first, then the account, then the credential.
 func (h *handler) pruneGrant(namespace, name string) error {
 	if err := h.reports.Remove(h.ctx, registrationKind, namespace, name); err != nil {
-		return fmt.Errorf("taking back the reporting of %s/%s: %w", namespace, name, err)
+		return fmt.Errorf("revoking the status reporting permissions of %s/%s: %w", namespace, name, err)
 	}
 	if err := h.grants.Remove(h.ctx, registrationKind, namespace, name); err != nil {
-		return fmt.Errorf("taking back the grant of %s/%s: %w", namespace, name, err)
+		return fmt.Errorf("revoking the grant of %s/%s: %w", namespace, name, err)
 	}
 	return h.minter.discardByOwner(namespace, name)
 }
@@ -53,7 +53,7 @@ func (h *handler) revokeGrant(r *fleet.ClusterRegistration) error {
 	}
 	if live.DeletionTimestamp == nil {
 		if err := kube.Deleted(h.Accounts.Delete(live.Namespace, live.Name, kube.ByUID(live.UID))); err != nil {
-			return fmt.Errorf("deleting account %s/%s: %w", live.Namespace, live.Name, err)
+			return fmt.Errorf("deleting ServiceAccount %s/%s: %w", live.Namespace, live.Name, err)
 		}
 		if live, err = h.liveAccount(r); err != nil || live == nil {
 			return err
@@ -62,11 +62,11 @@ func (h *handler) revokeGrant(r *fleet.ClusterRegistration) error {
 	if len(live.Finalizers) > 0 {
 		live.Finalizers = nil
 		if _, err := h.Accounts.Update(live); err != nil && !apierrors.IsNotFound(err) {
-			return fmt.Errorf("taking the finalizers off account %s/%s: %w", live.Namespace, live.Name, err)
+			return fmt.Errorf("removing the finalizers of ServiceAccount %s/%s: %w", live.Namespace, live.Name, err)
 		}
 	}
 	if live, err = h.liveAccount(r); err == nil && live != nil {
-		err = fmt.Errorf("account %s/%s is still there after it was deleted", live.Namespace, live.Name)
+		err = fmt.Errorf("ServiceAccount %s/%s still exists after deletion", live.Namespace, live.Name)
 	}
 	return err
 }
@@ -78,7 +78,7 @@ func (h *handler) liveAccount(r *fleet.ClusterRegistration) (*corev1.ServiceAcco
 	name := account(r)
 	live, err := kube.Optional(h.Accounts.Get(h.Names.Agents, name, metav1.GetOptions{}))
 	if err != nil {
-		return nil, fmt.Errorf("reading account %s/%s: %w", h.Names.Agents, name, err)
+		return nil, fmt.Errorf("reading ServiceAccount %s/%s: %w", h.Names.Agents, name, err)
 	}
 	if live == nil || live.Annotations[names.OwnerAnnotation] != owner(r) {
 		return nil, nil
@@ -89,7 +89,7 @@ func (h *handler) liveAccount(r *fleet.ClusterRegistration) (*corev1.ServiceAcco
 // forget deletes a request of which nothing can come any more: its Cluster is gone, which was read live, or was readmitted.
 func (h *handler) forget(r *fleet.ClusterRegistration) error {
 	if err := kube.Deleted(h.Registrations.Delete(r.Namespace, r.Name, kube.ByUID(r.UID))); err != nil {
-		return fmt.Errorf("deleting a request of which nothing can come any more: %w", err)
+		return fmt.Errorf("deleting an obsolete ClusterRegistration: %w", err)
 	}
 	return nil
 }

@@ -44,7 +44,7 @@ func TestAnAccountThatIsHeldByAFinalizerIsLetGo(t *testing.T) {
 	err := h.look(t, "request-1")
 
 	// The store does not end what has lost its last finalizer; the API server does.
-	require.ErrorContains(t, err, "is still there")
+	require.ErrorContains(t, err, "still exists after deletion")
 	assert.Empty(t, h.accounts.Live(hubNames().Agents, accountName).Finalizers)
 	assert.True(t, h.live("request-1").Status.Granted, "nothing is said to be taken back that is not")
 

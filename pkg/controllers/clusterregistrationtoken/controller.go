@@ -119,7 +119,7 @@ func (h *handler) tokensOfFilled(namespace, name string, obj runtime.Object) ([]
 // onProvenance has every token looked at: their status says whether the origin of requests is checked.
 func (h *handler) onProvenance() {
 	if err := kube.EnqueueAll(h.Tokens); err != nil {
-		logrus.Errorf("Telling whether the origin of requests is checked: %v", err) // the list is of a cache
+		logrus.Errorf("Failed to requeue registration tokens after a provenance change: %v", err) // the list is of a cache
 	}
 }
 

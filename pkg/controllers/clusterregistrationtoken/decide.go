@@ -54,7 +54,7 @@ type deleteReason string
 
 const (
 	alive       deleteReason = ""
-	expired     deleteReason = "its spec.ttl is over"
+	expired     deleteReason = "its spec.ttl expired"
 	withoutTTL  deleteReason = "it has no spec.ttl, and this hub requires one (chart value controller.registrationTokenTTL.required)"
 	terminating deleteReason = "it is being deleted"
 )
@@ -151,9 +151,9 @@ func deleteReasonOf(in input) deleteReason {
 
 func leavingMessage(token *fleet.ClusterRegistrationToken) string {
 	if len(token.Finalizers) == 0 {
-		return "The account and its permissions are removed"
+		return "The ServiceAccount and its permissions are removed"
 	}
-	return fmt.Sprintf("The account and its permissions are removed; the object stays until its finalizers are: %s", strings.Join(token.Finalizers, ", "))
+	return fmt.Sprintf("The ServiceAccount and its permissions are removed; waiting for finalizers: %s", strings.Join(token.Finalizers, ", "))
 }
 
 // decideWithTTL is for a token with an end: its JWT comes from a token request, and ends with it.
@@ -190,7 +190,7 @@ func decideWithoutTTL(in input, d decision) decision {
 		d.ready = waitingForController(in, name)
 	case !filledFor(in.endless, in.account):
 		d.dropEndless = in.endless
-		d.ready = ready{reason: reasonToken, message: fmt.Sprintf("Secret %s/%s is of an earlier account and is made anew", in.names.Registration, name)}
+		d.ready = ready{reason: reasonToken, message: fmt.Sprintf("Secret %s/%s belongs to a previous ServiceAccount and is being recreated", in.names.Registration, name)}
 	case len(in.endless.Data[corev1.ServiceAccountTokenKey]) == 0:
 		d.ready = waitingForController(in, name)
 	default:
@@ -226,21 +226,21 @@ func withoutCA(in input) string {
 	if made, _ := registration.MadeForCluster(in.token); made != "" || in.config.AgentTLSMode != config.TLSStrict || len(in.serverCA) > 0 {
 		return ""
 	}
-	return fmt.Sprintf("agents are to trust the given CA alone (agentTLSMode %q), and none is given: set apiServerCA in the hub's configuration, "+
-		"or agentTLSMode %q where the system's authorities vouch for this hub", config.TLSStrict, config.TLSSystemStore)
+	return fmt.Sprintf("agentTLSMode %q requires a CA, but none is configured: set apiServerCA in the hub's configuration, "+
+		"or use agentTLSMode %q if a system CA signed the hub's certificate", config.TLSStrict, config.TLSSystemStore)
 }
 
 // notes is what a user has to know of a token that can be used.
 func notes(in input, jwt string, short bool) string {
 	var notes []string
 	if in.serverURL == "" {
-		notes = append(notes, "apiServerURL is empty, as it is in the hub's configuration: give it to the agent's chart")
+		notes = append(notes, "apiServerURL is empty in the hub's configuration: set it when you install the agent's chart")
 	}
 	if registration.IsUsedUp(in.token, in.config) {
-		notes = append(notes, fmt.Sprintf("It has granted as many requests as it may (%s): raise spec.maxUses, or make another token", registration.UseLimitText(in.token, in.config)))
+		notes = append(notes, fmt.Sprintf("The token has reached its usage limit (%s): increase spec.maxUses, or create another token", registration.UseLimitText(in.token, in.config)))
 	}
 	if short {
-		notes = append(notes, fmt.Sprintf("The API server limits tokens to %s: the secret is renewed until spec.ttl is over, read it shortly before it is used", lifetime(jwt)))
+		notes = append(notes, fmt.Sprintf("The API server limits tokens to %s: the secret is renewed until spec.ttl expires, so read it shortly before use", lifetime(jwt)))
 	}
 	return strings.Join(notes, ". ")
 }

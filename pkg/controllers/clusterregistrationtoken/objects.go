@@ -94,7 +94,7 @@ func accountConflict(in input) string {
 // somebody's own.
 func conflict(in input) string {
 	if in.values != nil && !isValuesOf(in.values, in.token) {
-		return fmt.Sprintf("Secret %s/%s exists and is not this token's (type %s, owners %s): delete it, or create the token under another name",
+		return fmt.Sprintf("Secret %s/%s exists and does not belong to this token (type %s, owners %s): delete it, or create the token under another name",
 			in.values.Namespace, in.values.Name, in.values.Type, ownersText(in.values))
 	}
 	if in.endless != nil && in.endless.Type != corev1.SecretTypeServiceAccountToken {

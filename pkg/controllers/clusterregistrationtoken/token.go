@@ -86,7 +86,7 @@ func reportFailure(in *input, status *fleet.ClusterRegistrationTokenStatus, err 
 		return
 	}
 	d := decide(*in)
-	d.ready = ready{reason: step.reason, message: fmt.Sprintf("Registration token %s/%s: %s. It is tried again",
+	d.ready = ready{reason: step.reason, message: fmt.Sprintf("Registration token %s/%s: %s. Retrying",
 		in.token.Namespace, in.token.Name, safetext.StableError(err.Error(), maxErrorText))}
 	if in.values == nil {
 		d.secretName = ""
@@ -213,12 +213,12 @@ func (h *handler) deleteExpired(token *fleet.ClusterRegistrationToken, why delet
 	}
 	err := h.Tokens.Delete(token.Namespace, token.Name, kube.ByUID(token.UID))
 	if kube.Deleted(err) != nil {
-		return fmt.Errorf("deleting it, as %s: %w", why, err)
+		return fmt.Errorf("deleting the token because %s: %w", why, err)
 	}
 	if err == nil {
 		logrus.WithField("token", token.Namespace+"/"+token.Name).Infof("Deleted a registration token: %s", why)
 		if why == withoutTTL {
-			h.Events.Eventf(reference(token), corev1.EventTypeWarning, "TTLRequired", "Deleted: %s. Create it again with one, for example 24h", why)
+			h.Events.Eventf(reference(token), corev1.EventTypeWarning, "TTLRequired", "Deleted: %s. Recreate it with a spec.ttl, for example 24h", why)
 		}
 	}
 	return desired.Keep

@@ -167,7 +167,7 @@ func (h *handler) observe(c *fleet.Cluster) ([]*fleet.BundleDeployment, error) {
 	}
 	deployments, err := h.Deployments.Cache().List(ns.Name, labels.Everything())
 	if err != nil {
-		return nil, fmt.Errorf("deployments of Cluster %s/%s: %w", c.Namespace, c.Name, err)
+		return nil, fmt.Errorf("BundleDeployments of Cluster %s/%s: %w", c.Namespace, c.Name, err)
 	}
 	return deployments, nil
 }

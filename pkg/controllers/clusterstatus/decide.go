@@ -89,7 +89,7 @@ func (f figures) into(s *fleet.ClusterStatus, now time.Time) {
 	if s.Agent.LastSeen.IsZero() {
 		s.Display.State = waitCheckIn
 		conditions.SetCondition(&s.Conditions, fleet.ClusterConditionReady, metav1.ConditionFalse, waitCheckIn,
-			"the agent has not reported yet; the condition Registered says what it waits for", now)
+			"the agent has not reported yet; see the Registered condition", now)
 		return
 	}
 	status, reason := metav1.ConditionTrue, ""

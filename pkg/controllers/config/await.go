@@ -32,8 +32,8 @@ func (h *handler) await() error {
 			return nil
 		}
 		if !told {
-			logrus.WithField("configmap", place).Warnf("This hub does nothing before it has a configuration: "+
-				"it waits for key %q of the ConfigMap, which the chart fleet makes", names.ConfigKey)
+			logrus.WithField("configmap", place).Warnf("Waiting for the hub configuration: "+
+				"key %q of the ConfigMap created by the fleet chart", names.ConfigKey)
 		}
 		if err := h.awaitChange(cm); err != nil {
 			return err

@@ -71,9 +71,9 @@ func (h *handler) load(cm *corev1.ConfigMap) bool {
 	}
 	switch {
 	case err != nil:
-		log.Errorf("Configuration is not taken, what was in force stays: %v", err)
+		log.Errorf("Ignoring the configuration and keeping the previous one: %v", err)
 	case loaded.Ignored != "":
-		log.Infof("Configuration is not taken: %s", loaded.Ignored)
+		log.Infof("Ignoring the configuration: %s", loaded.Ignored)
 	default:
 		log.Info("Configuration loaded")
 	}
@@ -89,7 +89,7 @@ func (h *handler) notify() error {
 	}
 	h.due = true
 	if err := h.Source.Notify(h.ctx); err != nil {
-		return fmt.Errorf("acting on the configuration: %w", err)
+		return fmt.Errorf("applying the configuration: %w", err)
 	}
 	h.told, h.due = current, false
 	return nil

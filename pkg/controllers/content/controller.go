@@ -95,7 +95,7 @@ func (h *handler) onChange(name string, c *fleet.Content) (*fleet.Content, error
 	}
 	needed, err := h.Deployments.Cache().GetByIndex(deploymentsByContent, name)
 	if err != nil {
-		return c, fmt.Errorf("content %s: counting its deployments: %w", name, err)
+		return c, fmt.Errorf("content %s: counting its BundleDeployments: %w", name, err)
 	}
 	_, used := h.used.Load(name)
 	d := decide(c, len(needed), used, h.Clock.Now())
@@ -136,7 +136,7 @@ func (h *handler) patch(c *fleet.Content, part any, subresources ...string) erro
 func (h *handler) remove(c *fleet.Content) error {
 	needed, err := h.isNeededLive(c.Name)
 	if err != nil {
-		return fmt.Errorf("listing its deployments: %w", err)
+		return fmt.Errorf("listing BundleDeployments: %w", err)
 	}
 	if needed {
 		return nil // the event of who needs it counts it

@@ -129,7 +129,7 @@ func (h *handler) observe(name string, account *corev1.ServiceAccount) (input, e
 			account, err = nil, nil
 		}
 		if err != nil {
-			return in, fmt.Errorf("looking whether it is gone: %w", err)
+			return in, fmt.Errorf("checking whether it was deleted: %w", err)
 		}
 	}
 	if account == nil {

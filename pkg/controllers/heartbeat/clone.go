@@ -45,7 +45,7 @@ func suspicion(turns []turn, r *fleet.ClusterRegistration, grace time.Duration) 
 	for _, before := range own[:len(own)-1] {
 		// An agent stores the renewed credential before it uses it, and goes on with nothing else.
 		if issuedAfter(before.record, last.record) {
-			return "the credential from before its renewal is in use again, as after a restore", distinct(own)
+			return "a credential that was already renewed is in use again, for example after a restore", distinct(own)
 		}
 	}
 	returns := 0
@@ -60,7 +60,7 @@ func suspicion(turns []turn, r *fleet.ClusterRegistration, grace time.Duration) 
 	if returns < suspicious {
 		return "", nil
 	}
-	return "they take turns at its heartbeats", distinct(own)
+	return "their heartbeats alternate", distinct(own)
 }
 
 // ownTurn is a turn with a credential of the request that is looked at.
@@ -146,7 +146,7 @@ func (h *handler) note(e evidence, v verdict) (*fleet.Cluster, error) {
 	}
 	updated, err := h.Clusters.Update(updated)
 	if err != nil {
-		return nil, fmt.Errorf("noting what its heartbeats show: %w", err)
+		return nil, fmt.Errorf("recording the heartbeat status: %w", err)
 	}
 	h.recent.Wrote(updated)
 	return updated, nil

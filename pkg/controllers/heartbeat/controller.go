@@ -218,7 +218,7 @@ func (h *handler) gather(e *evidence) error {
 			continue
 		}
 		if err != nil {
-			return fmt.Errorf("reading the account of registration %s: %w", r.Name, err)
+			return fmt.Errorf("reading the ServiceAccount of ClusterRegistration %s: %w", r.Name, err)
 		}
 		e.accounts[r.Name] = string(account.UID)
 	}

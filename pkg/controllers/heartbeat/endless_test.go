@@ -56,7 +56,7 @@ func TestAnAgentThatNobodyCanBringBackIsRenewedWithoutAnEndWhereTokensAreShort(t
 	assert.Nil(t, status.Credential.Expires)
 	valid := conditions.GetCondition(status.Conditions, fleet.ClusterConditionCredentialValid)
 	assert.Equal(t, "Valid", valid.Reason)
-	assert.Contains(t, valid.Message, "it has no end")
+	assert.Contains(t, valid.Message, "the credential does not expire")
 
 	h.clock.SetTime(began.Add(3650 * day))
 	h.beat(t, time.Minute, jwt("endless"))

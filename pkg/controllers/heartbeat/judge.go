@@ -81,9 +81,9 @@ func judge(e evidence) verdict {
 	case e.cluster.Spec.Revoked:
 		v.problemReason, v.problem = reasonRevoked, "the cluster is revoked (spec.revoked)"
 	case record.Expires != nil && e.now.After(record.Expires.Time):
-		v.problemReason, v.problem = reasonExpired, fmt.Sprintf("the agent's credential ended at %s", record.Expires.UTC().Format(time.RFC3339))
+		v.problemReason, v.problem = reasonExpired, fmt.Sprintf("the agent's credential expired at %s", record.Expires.UTC().Format(time.RFC3339))
 	case lives && uid != record.AccountUID:
-		v.problemReason, v.problem = reasonAccountReplaced, "the account of the agent's credential was deleted; the credential died with it"
+		v.problemReason, v.problem = reasonAccountReplaced, "the agent's ServiceAccount was deleted, which invalidated its credential"
 	}
 	return v
 }

@@ -53,14 +53,14 @@ func TestAKubeconfigThatEndsSoonIsTold(t *testing.T) {
 	c := h.valid(t)
 	assert.Equal(t, corev1.ConditionTrue, c.Status, "the agent's own credential is good: nothing is to be healed")
 	assert.Equal(t, "ExpiresSoon", c.Reason)
-	assert.Contains(t, c.Message, "the credential of the kubeconfig ends at 2026-03-01T12:10:00Z")
+	assert.Contains(t, c.Message, "the credential of the kubeconfig expires at 2026-03-01T12:10:00Z")
 	assert.Contains(t, c.Message, "Secret fleet-default/kubeconfig")
 	assert.Equal(t, []string{noteCluster}, h.writes())
 	h.beat(t, time.Minute, "a")
 	assert.Empty(t, h.writes(), "it is said once")
 
 	h.beat(t, time.Minute, "a")
-	assert.Contains(t, h.valid(t).Message, "ended at")
+	assert.Contains(t, h.valid(t).Message, "expired at")
 	h.writes()
 
 	h.secrets.Add(kubeconfigFor(t, h.clock.Now(), time.Hour))
@@ -109,7 +109,7 @@ func TestACredentialWhoseRenewalIsNotTakenIsTold(t *testing.T) {
 
 	h.beat(t, time.Minute, "a")
 	assert.Equal(t, "ExpiresSoon", h.valid(t).Reason)
-	assert.Contains(t, h.valid(t).Message, "the agent's credential ends at 2026-05-30T12:00:00Z: the agent has not taken a new one")
+	assert.Contains(t, h.valid(t).Message, "the agent's credential expires at 2026-05-30T12:00:00Z: the agent has not picked up a renewed credential")
 
 	h.beat(t, time.Minute, h.minted[0])
 	assert.Equal(t, "Valid", h.valid(t).Reason)

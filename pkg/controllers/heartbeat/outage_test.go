@@ -154,7 +154,7 @@ func TestAnAgentThatDiedDuringTheOutageIsSilentAfterAFreshGrace(t *testing.T) {
 	_, reason, message := statusOf(t, a.cluster().Status, fleet.ClusterConditionAgentConnected)
 	assert.Equal(t, "Silent", reason)
 	assert.Equal(t, "no heartbeat since "+stamp(began.Add(10*time.Second))+
-		"; the hub was out of touch with its own API server for a part of the time until "+stamp(back)+", and has heard nothing since then", message)
+		"; the hub could not reach its own API server for part of the time until "+stamp(back)+", and has received no heartbeat since", message)
 }
 
 // SIGSTOP, a machine that slept, a clock that was set: no probe failed, there was none.

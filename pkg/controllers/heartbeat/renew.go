@@ -32,7 +32,7 @@ func (h *handler) keepCredential(e evidence, v verdict) error {
 	}
 	next, ok := registration.RecordOf(secret.Annotations)
 	if !ok || secret.Type != names.CredentialSecretType {
-		return fmt.Errorf("secret %s/%s carries no record of its credential; delete it to have a new one made", secret.Namespace, secret.Name)
+		return fmt.Errorf("secret %s/%s has no credential metadata; delete it so that a new one is issued", secret.Namespace, secret.Name)
 	}
 	if !good(next, secret, e, v) {
 		return h.discard(secret) // the next heartbeat has another made
@@ -77,7 +77,7 @@ func (h *handler) renew(e evidence, v verdict) error {
 	}
 	record, err := registration.NewRecord(minted.Token, e.now, minted.Expires)
 	if err != nil {
-		return fmt.Errorf("reading the token that the API server gave: %w", err)
+		return fmt.Errorf("parsing the token issued by the API server: %w", err)
 	}
 	secret := renewedSecret(e.cluster, v.use.request, minted.Token, record)
 	if _, err := h.Secrets.Create(secret); err != nil && !apierrors.IsAlreadyExists(err) {

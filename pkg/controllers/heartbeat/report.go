@@ -71,7 +71,7 @@ func silence(p pulse) string {
 		text, last = "no heartbeat since "+stamp(p.seen), p.seen
 	}
 	if back := p.counted(); back.After(last) {
-		return fmt.Sprintf("%s; the hub was out of touch with its own API server for a part of the time until %s, and has heard nothing since then", text, stamp(back))
+		return fmt.Sprintf("%s; the hub could not reach its own API server for part of the time until %s, and has received no heartbeat since", text, stamp(back))
 	}
 	return text
 }
@@ -81,8 +81,8 @@ func endless(record *fleet.CredentialRecord) string {
 	if record.Type != registration.TypeSecret || record.Expires != nil {
 		return ""
 	}
-	return "it has no end: the API server grants less than 30 days, and the hub cannot bring this agent back " +
-		"(agentCredential.onShortLifetime: secret); spec.revoked ends it"
+	return "the credential does not expire: the API server limits tokens to less than 30 days, " +
+		"and the hub cannot redeploy this agent (agentCredential.onShortLifetime: secret); set spec.revoked to revoke it"
 }
 
 func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }

@@ -26,8 +26,8 @@ const reasonBundleTaken = "AgentBundleTaken"
 
 // taken says what to do about it.
 func taken(c *fleet.Cluster) string {
-	return fmt.Sprintf("Bundle %s is not the hub's, and has the name of the bundle by which it keeps this cluster's agent current: "+
-		"make that bundle anew under another name, and delete it", names.AgentBundle(c.Name))
+	return fmt.Sprintf("Bundle %s was not created by the hub, but its name is reserved for this cluster's agent bundle: "+
+		"recreate it under another name, and delete it", names.AgentBundle(c.Name))
 }
 
 // isTerminating says that a Bundle is on its way out: it is deleted, or was an earlier Cluster's of that name, with which it goes.
@@ -100,8 +100,8 @@ func finalizersOf(have *fleet.Bundle) []string {
 const reasonBundleChanged = "AgentBundleChanged"
 
 func revertedMessage(c *fleet.Cluster) string {
-	return fmt.Sprintf("somebody changed Bundle %s, by which the hub keeps this cluster's agent current: nothing was made of that, "+
-		"and it was put back; options of an agent are fields of its Cluster", names.AgentBundle(c.Name))
+	return fmt.Sprintf("agent Bundle %s was modified: the change was ignored and reverted; "+
+		"set agent options on the Cluster instead", names.AgentBundle(c.Name))
 }
 
 // wasEdited says that somebody changed the bundle since the hub wrote it. It is then put right without waiting for a turn: that

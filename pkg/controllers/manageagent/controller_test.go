@@ -219,7 +219,7 @@ func TestABundleThatOnlyHasTheNameIsNotTakenOver(t *testing.T) {
 	c := conditions.GetCondition(h.clusters.Live(workspace, edge).Status.Conditions, fleet.ClusterConditionReconciled)
 	assert.Equal(t, corev1.ConditionFalse, c.Status)
 	assert.Equal(t, "AgentBundleTaken", c.Reason)
-	assert.Contains(t, c.Message, "Bundle fleet-agent-edge is not the hub's")
+	assert.Contains(t, c.Message, "Bundle fleet-agent-edge was not created by the hub")
 	calls, err = h.look(t)
 	require.NoError(t, err)
 	assert.Empty(t, calls, "it is said once")

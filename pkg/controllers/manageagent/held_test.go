@@ -23,14 +23,14 @@ var standing = map[string]struct {
 			c.Annotations = map[string]string{names.CloneAnnotation: `{"why":"they take turns"}`}
 		},
 		func(c *fleet.Cluster) { c.Annotations = nil },
-		"Unknown Waiting waits for the cluster, which is held: condition AgentConnected says why",
+		"Unknown Waiting waiting: the cluster is on hold; see the AgentConnected condition",
 	},
 	"paused": {
 		func(c *fleet.Cluster) { c.Spec.Paused = true }, func(c *fleet.Cluster) { c.Spec.Paused = false },
-		"Unknown Waiting waits for the cluster, which is paused",
+		"Unknown Waiting waiting: the cluster is paused",
 	},
 	"offline": {
-		connected(metav1.ConditionFalse), connected(metav1.ConditionTrue), "Unknown Waiting waits for the agent to connect",
+		connected(metav1.ConditionFalse), connected(metav1.ConditionTrue), "Unknown Waiting waiting for the agent to connect",
 	},
 }
 

@@ -86,11 +86,11 @@ func unavailableReason(c *fleet.Cluster) string {
 	_, held := registration.CloneOf(c.Annotations)
 	switch {
 	case c.Spec.Paused:
-		return "waits for the cluster, which is paused (spec.paused)"
+		return "waiting: the cluster is paused (spec.paused)"
 	case held:
-		return "waits for the cluster, which is held: condition AgentConnected says why, and what lets it go on"
+		return "waiting: the cluster is on hold; see the AgentConnected condition for the cause and the fix"
 	case !conditions.IsTrue(c.Status.Conditions, fleet.ClusterConditionAgentConnected):
-		return "waits for the agent to connect"
+		return "waiting for the agent to connect"
 	}
 	return ""
 }

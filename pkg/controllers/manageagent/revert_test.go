@@ -53,7 +53,7 @@ func TestAnAgentsBundleThatSomebodyChangedIsPutBackWhole(t *testing.T) {
 		w.look(0)
 		assert.Equal(t, want, w.bundle(0).Spec, "%s: also what an apply would leave", name)
 		assert.Equal(t, w.wants(0), w.mark(0).Generation, name)
-		assert.Contains(t, w.reconciled(0), "False AgentBundleChanged somebody changed Bundle fleet-agent-c0", name)
+		assert.Contains(t, w.reconciled(0), "False AgentBundleChanged agent Bundle fleet-agent-c0 was modified", name)
 		w.look(0)
 		assert.Equal(t, "True  ", w.reconciled(0), name)
 		w.written.Writes()

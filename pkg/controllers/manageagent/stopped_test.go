@@ -23,7 +23,7 @@ func TestAnUpgradeThatIsTakenBackStopsTheRestUntilThereIsANewOne(t *testing.T) {
 	w.lookAll(3)
 	assert.Equal(t, []int{0}, w.given(3))
 	assert.Equal(t, "False TakenBack it crashed [31m", w.says(0))
-	assert.Contains(t, w.says(1), "stopped: as many as may be under way at once were taken back or hang; condition AgentUpgraded of cluster c0")
+	assert.Contains(t, w.says(1), "stopped: maxUnavailable reached by rolled-back or stalled upgrades; see the AgentUpgraded condition of cluster c0")
 
 	w.load(`{agentImage: "rancher/fleet-agent:v3", agentUpgrade: {maxUnavailable: 1}}`)
 	w.lookAll(3)
@@ -38,7 +38,7 @@ func TestACanaryThatIsTakenBackStopsAll(t *testing.T) {
 	w.change(3, takesBack)
 	w.lookAll(4)
 	assert.Equal(t, []int{3}, w.given(4))
-	assert.Contains(t, w.says(0), "stopped: that of a canary cluster was taken back or hangs; condition AgentUpgraded of cluster c3")
+	assert.Contains(t, w.says(0), "stopped: a canary upgrade was rolled back or stalled; see the AgentUpgraded condition of cluster c3")
 }
 
 // What is set aside, by whatever a person does about it, gives its place back.
@@ -112,6 +112,6 @@ func TestAnAgentThatHangsIsSaidAndStopsTheRest(t *testing.T) {
 	w.clock.SetTime(now.Add(hangAfter + time.Second))
 	w.lookAll(2)
 	assert.Contains(t, w.says(0), "False Stalled")
-	assert.Contains(t, w.says(1), "stopped: as many as may be under way at once were taken back or hang; condition AgentUpgraded of cluster c0")
+	assert.Contains(t, w.says(1), "stopped: maxUnavailable reached by rolled-back or stalled upgrades; see the AgentUpgraded condition of cluster c0")
 	assert.Equal(t, []int{0}, w.given(2))
 }

@@ -118,7 +118,7 @@ func TestANewImageReachesOneAgentAfterTheOther(t *testing.T) {
 		require.Len(t, w.given(3), i+1)
 		assert.Contains(t, w.says(i), "Unknown Upgrading")
 		if i < 2 {
-			assert.Contains(t, w.says(2), "Unknown Waiting waits for its turn")
+			assert.Contains(t, w.says(2), "Unknown Waiting waiting for its turn")
 		}
 		w.comesBack(i)
 		w.look(i)
@@ -147,7 +147,7 @@ func TestTheRestWaitsWhileACanaryIsWatched(t *testing.T) {
 	w.comesBack(2)
 	w.lookAll(3)
 	assert.Equal(t, []int{2}, w.given(3))
-	assert.Contains(t, w.says(0), "watched until")
+	assert.Contains(t, w.says(0), "soak period to finish at")
 	_, again := w.waves.next(now)
 	assert.Equal(t, now.Add(2*time.Minute), again, "asked for at every look: an earlier one takes its place in the queue")
 	w.clock.SetTime(now.Add(2 * time.Minute))
@@ -166,7 +166,7 @@ func TestAnOfflineAgentIsCaughtUpWhenItComesBack(t *testing.T) {
 	w.load(newImage)
 	w.lookAll(2)
 	assert.Equal(t, []int{1}, w.given(2))
-	assert.Contains(t, w.says(0), "waits for the agent to connect")
+	assert.Contains(t, w.says(0), "waiting for the agent to connect")
 	w.comesBack(1)
 	w.look(1)
 	w.change(0, connected(metav1.ConditionTrue))

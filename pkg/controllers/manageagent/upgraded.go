@@ -2,6 +2,7 @@ package manageagent
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/rancher/wrangler/v3/pkg/genericcondition"
@@ -68,7 +69,7 @@ func isUnderWay(have *genericcondition.GenericCondition, c *fleet.Cluster) bool 
 func pendingUpgradeCondition(a agent, have *genericcondition.GenericCondition, now time.Time) verdict {
 	v := verdict{
 		status: metav1.ConditionUnknown, reason: reasonUpgrading,
-		message: fmt.Sprintf("generation %s was given to the agent, which has not come back with it yet", a.written),
+		message: fmt.Sprintf("generation %s was sent to the agent, which has not reported running it yet", a.written),
 	}
 	since := now
 	switch {
@@ -76,7 +77,8 @@ func pendingUpgradeCondition(a agent, have *genericcondition.GenericCondition, n
 		since = a.writtenAt
 	case have.Reason == reasonStalled:
 		return verdict{}
-	case have.Reason == reasonUpgrading && have.Status == corev1.ConditionUnknown && have.Message == v.message:
+	case have.Reason == reasonUpgrading && have.Status == corev1.ConditionUnknown && strings.HasPrefix(have.Message, "generation "+a.written+" "):
+		// Only the generation is compared: an earlier hub version may have worded the rest differently.
 		if t, err := time.Parse(time.RFC3339, have.LastUpdateTime); err == nil {
 			since = t
 		}
@@ -91,10 +93,10 @@ func pendingUpgradeCondition(a agent, have *genericcondition.GenericCondition, n
 	}
 	running := "another generation"
 	if a.running == "" {
-		running = "none that it names"
+		running = "an unknown generation"
 	}
 	return verdict{
 		status: metav1.ConditionFalse, reason: reasonStalled,
-		message: fmt.Sprintf("generation %s was given to the agent more than %s ago, and %s still runs; look at Deployment fleet-agent and its pods on the cluster", a.written, hangAfter, running),
+		message: fmt.Sprintf("generation %s was sent to the agent more than %s ago, but %s is still running; check Deployment fleet-agent and its pods on the downstream cluster", a.written, hangAfter, running),
 	}
 }

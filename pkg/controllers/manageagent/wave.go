@@ -84,24 +84,24 @@ func planWave(agents []agent, p policy, now time.Time) wave {
 		w.stopped, w.byCanary = t.failed, true
 		return w
 	case budget == 0:
-		w.message = "agentUpgrade.maxUnavailable is 0: no agent is upgraded"
+		w.message = "agent upgrades are paused: agentUpgrade.maxUnavailable is 0"
 		return w
 	case t.lost > budget:
-		w.message = "the upgrade of agents is stopped: too many fell silent, or are held, in theirs"
+		w.message = "agent upgrades are stopped: too many agents went offline or were put on hold during their upgrade"
 		return w
 	case len(t.held) >= budget:
 		slices.SortFunc(t.held, compareKeys)
 		w.stopped = t.held
 		return w
 	case t.canaries:
-		w.message = "the agents of the canary clusters are upgraded first"
+		w.message = "waiting for the canary clusters to be upgraded first"
 		candidates = slices.DeleteFunc(candidates, func(a agent) bool { return !a.canary })
 	case now.Before(t.soaked):
-		w.message = fmt.Sprintf("the agents of the canary clusters are watched until %s", t.soaked.UTC().Format(time.RFC3339))
+		w.message = fmt.Sprintf("waiting for the canary soak period to finish at %s", t.soaked.UTC().Format(time.RFC3339))
 		w.again = earliest(w.again, t.soaked)
 		return w
 	default:
-		w.message = fmt.Sprintf("its turn: agents are upgraded %s at a time", p.maxUnavailable.String())
+		w.message = fmt.Sprintf("waiting for its turn: agents are upgraded %s at a time", p.maxUnavailable.String())
 	}
 	slices.SortFunc(candidates, func(a, b agent) int { return compareKeys(a.key, b.key) })
 	free := budget - t.inFlight
@@ -206,18 +206,18 @@ func compareKeys(a, b key) int {
 // be allowed to know of the others.
 func (w wave) messageFor(namespace string) string {
 	if len(w.stopped) == 0 {
-		return "waits for " + w.message
+		return w.message
 	}
-	why := "as many as may be under way at once were taken back or hang"
+	why := "maxUnavailable reached by rolled-back or stalled upgrades"
 	if w.byCanary {
-		why = "that of a canary cluster was taken back or hangs"
+		why = "a canary upgrade was rolled back or stalled"
 	}
 	for _, k := range w.stopped {
 		if k.namespace == namespace {
-			return fmt.Sprintf("the upgrade of agents is stopped: %s; condition AgentUpgraded of cluster %s says why", why, k.name)
+			return fmt.Sprintf("agent upgrades are stopped: %s; see the AgentUpgraded condition of cluster %s", why, k.name)
 		}
 	}
-	return "the upgrade of agents is stopped: " + why + ", in another workspace"
+	return "agent upgrades are stopped: " + why + " in another workspace"
 }
 
 // table is what a wave looks at, of all Clusters. It is empty while no agent waits: then nobody has to be counted.

@@ -68,10 +68,10 @@ func TestWhoseAgentIsUpgradedNow(t *testing.T) {
 		"none at nought percent":                   {fleetOf(9, nil), policy{intstr.FromString("0%"), 0}, nil, "maxUnavailable is 0"},
 		"those under way count":                    {fleetOf(20, by{0: given(minute)}), tenth, []string{"a01"}, "at a time"},
 		"those that are done do not":               {fleetOf(20, by{0: done(minute), 1: done(minute)}), tenth, []string{"a02", "a03"}, "at a time"},
-		"canaries first":                           {fleetOf(20, by{7: canary}), tenth, []string{"a07"}, "canary clusters are upgraded first"},
+		"canaries first":                           {fleetOf(20, by{7: canary}), tenth, []string{"a07"}, "canary clusters to be upgraded first"},
 		"canaries in shares too":                   {fleetOf(10, by{7: canary, 8: canary}), tenth, []string{"a07"}, "canary"},
-		"the rest waits for a canary":              {fleetOf(20, by{7: all(canary, given(minute))}), tenth, nil, "canary clusters are upgraded first"},
-		"and while it is watched":                  {fleetOf(20, by{7: all(canary, done(minute))}), tenth, nil, "watched until 2026-03-01T12:01:00Z"},
+		"the rest waits for a canary":              {fleetOf(20, by{7: all(canary, given(minute))}), tenth, nil, "canary clusters to be upgraded first"},
+		"and while it is watched":                  {fleetOf(20, by{7: all(canary, done(minute))}), tenth, nil, "soak period to finish at 2026-03-01T12:01:00Z"},
 		"until that ends":                          {fleetOf(20, by{7: all(canary, done(2*minute))}), tenth, []string{"a00", "a01"}, "at a time"},
 		"a canary that is offline holds none":      {fleetOf(20, by{7: all(canary, offline)}), tenth, []string{"a00"}, "at a time"},
 		"offline ones do not count":                {fleetOf(20, by{0: offline, 1: offline}), tenth, []string{"a02"}, "at a time"},
@@ -82,8 +82,8 @@ func TestWhoseAgentIsUpgradedNow(t *testing.T) {
 		"all places are kept":                      {fleetOf(20, by{0: all(given(minute), takeBack), 1: given(hangAfter)}), tenth, nil, "cluster a00"},
 		"the only place is kept":                   {fleetOf(9, by{0: all(given(minute), takeBack)}), tenth, nil, "cluster a00"},
 		"others under way are no reason to stop":   {fleetOf(20, by{0: all(given(minute), takeBack), 1: given(minute)}), tenth, nil, "at a time"},
-		"a canary that was taken back stops all":   {fleetOf(40, by{7: all(canary, given(minute), takeBack)}), tenth, nil, "a canary cluster was taken back or hangs; condition AgentUpgraded of cluster a07"},
-		"and one that hangs":                       {fleetOf(40, by{7: all(canary, given(hangAfter))}), tenth, nil, "condition AgentUpgraded of cluster a07"},
+		"a canary that was taken back stops all":   {fleetOf(40, by{7: all(canary, given(minute), takeBack)}), tenth, nil, "a canary upgrade was rolled back or stalled; see the AgentUpgraded condition of cluster a07"},
+		"and one that hangs":                       {fleetOf(40, by{7: all(canary, given(hangAfter))}), tenth, nil, "see the AgentUpgraded condition of cluster a07"},
 		"the other canaries too":                   {fleetOf(40, by{7: all(canary, given(minute), takeBack), 8: canary}), tenth, nil, "cluster a07"},
 		"a canary's own change stops nobody":       {fleetOf(40, by{7: all(canary, given(hangAfter), atOwn, takeBack)}), policy{intstr.FromInt32(1), 0}, []string{"a00"}, "at a time"},
 		"none may be, and one was taken back":      {fleetOf(9, by{0: all(given(minute), takeBack)}), policy{intstr.FromInt32(0), 0}, nil, "maxUnavailable is 0"},
@@ -93,7 +93,7 @@ func TestWhoseAgentIsUpgradedNow(t *testing.T) {
 		"taken back, of a generation before":       {fleetOf(20, by{0: takeBack}), tenth, []string{"a00", "a01"}, "at a time"},
 		"one that fell silent keeps its place":     {fleetOf(20, by{0: all(given(minute), offline)}), tenth, []string{"a01"}, "at a time"},
 		"for a while":                              {fleetOf(20, by{0: all(given(hangAfter), offline)}), policy{intstr.FromInt32(1), 0}, []string{"a01"}, "at a time"},
-		"too many that fell silent stop it":        {fleetOf(20, by{0: all(given(hangAfter), offline), 1: all(given(hangAfter), offline)}), policy{intstr.FromInt32(1), 0}, nil, "too many fell silent"},
+		"too many that fell silent stop it":        {fleetOf(20, by{0: all(given(hangAfter), offline), 1: all(given(hangAfter), offline)}), policy{intstr.FromInt32(1), 0}, nil, "too many agents went offline"},
 		"one that cannot be written blocks none":   {fleetOf(9, by{0: failing}), policy{intstr.FromInt32(1), 0}, []string{"a00", "a01"}, "at a time"},
 		"nobody is there":                          {nil, tenth, nil, ""},
 		"all are done":                             {fleetOf(2, by{0: done(minute), 1: done(minute)}), tenth, nil, ""},
@@ -124,8 +124,8 @@ func TestAStoppedWaveNamesNoClusterOfAnotherWorkspace(t *testing.T) {
 		changes func(*agent)
 		why     string
 	}{
-		"the only place is kept": {takeBack, "as many as may be under way at once"},
-		"by a canary":            {all(canary, takeBack), "a canary cluster"},
+		"the only place is kept": {takeBack, "maxUnavailable reached"},
+		"by a canary":            {all(canary, takeBack), "a canary upgrade"},
 	} {
 		w := planWave(fleetOf(3, by{0: all(given(time.Minute), test.changes)}), policy{intstr.FromInt32(1), 0}, now)
 		assert.Contains(t, w.messageFor(workspace), "a00", name)

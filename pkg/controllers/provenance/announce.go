@@ -21,7 +21,7 @@ func announcement(before, found registration.Provenance) (eventType, reason, mes
 	case !found.Known() || found.Enforced() && !before.Known():
 		return "", "", ""
 	case found.Enforced():
-		return corev1.EventTypeNormal, eventReason, fmt.Sprintf("The origin of registration requests is checked again by admission policy %s", names.RegistrationPolicy)
+		return corev1.EventTypeNormal, eventReason, fmt.Sprintf("ClusterRegistration provenance is enforced again by admission policy %s", names.RegistrationPolicy)
 	case found.Reason == before.Reason:
 		return "", "", "" // it is told, and only the words are others
 	}

@@ -27,7 +27,7 @@ func TestAChangeOfTheProofIsToldOnce(t *testing.T) {
 		{"the policy goes", inForce, away, "Warning NotInstalled ProvenanceEnforced=False: install it"},
 		{"the same in other words", away, reworded, ""},
 		{"it is there and does nothing", reworded, idle, "Warning NotInForce ProvenanceEnforced=False: it lets all through"},
-		{"it is in force again", idle, inForce, "Normal ProvenanceEnforced The origin of registration requests is checked again by admission policy fleet-registration"},
+		{"it is in force again", idle, inForce, "Normal ProvenanceEnforced ClusterRegistration provenance is enforced again by admission policy fleet-registration"},
 		{"there is none at the start", unknown, away, "Warning NotInstalled ProvenanceEnforced=False: install it"},
 	} {
 		tell(step.before, step.found)

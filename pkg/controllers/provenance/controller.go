@@ -57,14 +57,14 @@ type Proof struct {
 func Register(deps Deps) (*Proof, error) {
 	own, err := clientconfig.NewClientset(deps.Config, userAgent)
 	if err != nil {
-		return nil, fmt.Errorf("proof of the origin of requests: %w", err)
+		return nil, fmt.Errorf("verifying ClusterRegistration provenance: %w", err)
 	}
 	return newProof(&apiServer{clients: own, config: deps.Config, names: deps.Names}, deps.Clock, deps.Told, announcer(deps.Events, deps.Names),
 		func(ctx context.Context, changed func()) {
 			wait, cancel := context.WithTimeout(ctx, watchStart)
 			defer cancel()
 			if !kube.WatchPolicy(ctx, wait, deps.Clients, names.RegistrationPolicy, changed) && ctx.Err() == nil {
-				logrus.Warnf("Changes of admission policy %s cannot be watched; the hub looks at it every %s", names.RegistrationPolicy, settled)
+				logrus.Warnf("Cannot watch admission policy %s; polling it every %s", names.RegistrationPolicy, settled)
 			}
 		}), nil
 }
@@ -143,9 +143,9 @@ func (p *Proof) apply(found registration.Provenance) {
 		return
 	}
 	if found.Enforced() {
-		logrus.Infof("The origin of registration requests is checked by admission policy %s", names.RegistrationPolicy)
+		logrus.Infof("ClusterRegistration provenance is enforced by admission policy %s", names.RegistrationPolicy)
 	} else {
-		logrus.Warnf("The origin of registration requests is not known to be checked (%s): %s", found.Reason, found.Message)
+		logrus.Warnf("ClusterRegistration provenance may not be enforced (%s): %s", found.Reason, found.Message)
 	}
 	p.told(found.Enforced())
 	p.tell(before, found)

@@ -15,7 +15,7 @@ import (
 const maxAnswer = 300
 
 // consequence is what follows where there is no proof.
-const consequence = "Until then a request that does not prove itself by its key is not granted for a cluster that is bound to a key, or whose agent is connected"
+const consequence = "Until then, a cluster that is bound to a key or has a connected agent accepts only ClusterRegistrations with its key"
 
 // decide says what an observation proves.
 func decide(seen observation) registration.Provenance {
@@ -24,16 +24,16 @@ func decide(seen observation) registration.Provenance {
 	}
 	switch {
 	case seen.failure != nil:
-		return because(registration.ProvenanceNotProved, "The hub cannot ask the API server whether policy %s is in force: %s%s. It is tried again",
+		return because(registration.ProvenanceNotProved, "The hub cannot verify that policy %s is enforced: %s%s. The hub will retry",
 			names.RegistrationPolicy, safetext.StableError(seen.failure.Error(), maxAnswer), wayOut(seen.failure))
 	case !seen.served:
-		return because(registration.ProvenanceNotServed, "The API server has no ValidatingAdmissionPolicy of version v1, which Kubernetes has from 1.30 on: update it")
+		return because(registration.ProvenanceNotServed, "The API server does not serve ValidatingAdmissionPolicy v1: upgrade to Kubernetes 1.30 or later")
 	case seen.missing != "":
-		return because(registration.ProvenanceNotInstalled, "%s %s does not exist: install the chart fleet again, with admissionPolicies.enabled", seen.missing, names.RegistrationPolicy)
+		return because(registration.ProvenanceNotInstalled, "%s %s does not exist: reinstall the fleet chart with admissionPolicies.enabled", seen.missing, names.RegistrationPolicy)
 	case seen.answer == nil:
-		return because(registration.ProvenanceNotInForce, "Policy %s is there, and let a request through that names another's token: install the chart fleet again, which undoes changes of policy and binding", names.RegistrationPolicy)
+		return because(registration.ProvenanceNotInForce, "Policy %s exists but admitted a ClusterRegistration that claims another user's token: reinstall the fleet chart to restore the policy and its binding", names.RegistrationPolicy)
 	case !refusedByPolicy(seen.answer):
-		return because(registration.ProvenanceNotProved, "Policy %s could not be seen at work, as something else has refused the hub's probe: %s%s. It is tried again",
+		return because(registration.ProvenanceNotProved, "Policy %s could not be verified because the hub's probe was rejected for another reason: %s%s. The hub will retry",
 			names.RegistrationPolicy, safetext.StableError(seen.answer.Error(), maxAnswer), wayOut(seen.answer))
 	}
 	return registration.Provenance{Reason: registration.ProvenanceInForce}
@@ -47,7 +47,7 @@ func refusedByPolicy(answer error) bool {
 // wayOut is for what an installation lacks.
 func wayOut(err error) string {
 	if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
-		return fmt.Sprintf("; the chart fleet makes account %s and its rights, install it again", names.ProbeAccount)
+		return fmt.Sprintf("; reinstall the fleet chart to restore ServiceAccount %s and its permissions", names.ProbeAccount)
 	}
 	return ""
 }

@@ -33,15 +33,15 @@ func TestOnlyThePolicysOwnRefusalProvesThatItIsInForce(t *testing.T) {
 		says   []string
 	}{
 		"refused by the policy": {observation{served: true, answer: refusal()}, registration.ProvenanceInForce, nil},
-		"no such kind":          {observation{}, registration.ProvenanceNotServed, []string{"1.30", "update it"}},
+		"no such kind":          {observation{}, registration.ProvenanceNotServed, []string{"1.30", "upgrade to Kubernetes"}},
 		"no policy":             {observation{served: true, missing: "ValidatingAdmissionPolicy"}, registration.ProvenanceNotInstalled, []string{"ValidatingAdmissionPolicy fleet-registration does not exist", "admissionPolicies.enabled"}},
 		"no binding":            {observation{served: true, missing: "ValidatingAdmissionPolicyBinding"}, registration.ProvenanceNotInstalled, []string{"ValidatingAdmissionPolicyBinding fleet-registration does not exist"}},
-		"let through":           {observation{served: true}, registration.ProvenanceNotInForce, []string{"let a request through", "install the chart fleet again"}},
-		"another policy":        {observation{served: true, answer: forbidden("ValidatingAdmissionPolicy 'fleet-registration-2' with binding 'x' denied request")}, registration.ProvenanceNotProved, []string{"something else"}},
+		"let through":           {observation{served: true}, registration.ProvenanceNotInForce, []string{"admitted a ClusterRegistration", "reinstall the fleet chart"}},
+		"another policy":        {observation{served: true, answer: forbidden("ValidatingAdmissionPolicy 'fleet-registration-2' with binding 'x' denied request")}, registration.ProvenanceNotProved, []string{"for another reason"}},
 		"no right to ask":       {observation{served: true, answer: forbidden(`User "x" cannot create resource`)}, registration.ProvenanceNotProved, []string{"cannot create resource", "fleet-provenance-probe"}},
 		"a policy that fails":   {observation{served: true, answer: invalid}, registration.ProvenanceNotProved, []string{"resulted in error"}},
-		"no account":            {observation{served: true, failure: noAccount}, registration.ProvenanceNotProved, []string{"the chart fleet makes account fleet-provenance-probe"}},
-		"nobody answers":        {observation{served: true, failure: errors.New("connection refused")}, registration.ProvenanceNotProved, []string{"connection refused", "tried again"}},
+		"no account":            {observation{served: true, failure: noAccount}, registration.ProvenanceNotProved, []string{"reinstall the fleet chart to restore ServiceAccount fleet-provenance-probe"}},
+		"nobody answers":        {observation{served: true, failure: errors.New("connection refused")}, registration.ProvenanceNotProved, []string{"connection refused", "will retry"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			found := decide(test.seen)
@@ -52,7 +52,7 @@ func TestOnlyThePolicysOwnRefusalProvesThatItIsInForce(t *testing.T) {
 			if found.Enforced() {
 				assert.Empty(t, found.Message)
 			} else {
-				assert.Contains(t, found.Message, "not granted for a cluster that is bound to a key")
+				assert.Contains(t, found.Message, "a cluster that is bound to a key or has a connected agent accepts only")
 			}
 		})
 	}

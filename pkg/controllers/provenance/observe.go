@@ -72,7 +72,7 @@ func (s *apiServer) served(ctx context.Context) (bool, error) {
 		return false, nil
 	}
 	if err != nil {
-		return false, fmt.Errorf("asking which kinds %s has: %w", group, err)
+		return false, fmt.Errorf("discovering the resources of %s: %w", group, err)
 	}
 	return slices.ContainsFunc(list.APIResources, func(r metav1.APIResource) bool { return r.Name == policyResource }), nil
 }

@@ -24,7 +24,7 @@ var decisions = map[string]struct {
 	reason, eventType, text string
 }{
 	"approve": {reasonApproved, corev1.EventTypeNormal, "approved"},
-	"replace": {reasonReplaced, corev1.EventTypeNormal, "approved, with its key in the place of the one before,"},
+	"replace": {reasonReplaced, corev1.EventTypeNormal, "approved, replacing the previous key,"},
 	"deny":    {reasonDenied, corev1.EventTypeWarning, "denied"},
 }
 
@@ -62,7 +62,7 @@ func approvalEvent(r *fleet.ClusterRegistration, about subject) []event {
 	}
 	by := bounded(a.By, maxWho)
 	if by == "" {
-		by = "somebody who gave no name"
+		by = "an unknown user"
 	}
 	message := fmt.Sprintf("Request %s was %s by %s", r.Name, d.text, by)
 	if why := bounded(a.Reason, maxWhy); why != "" {

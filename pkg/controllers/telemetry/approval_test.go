@@ -60,7 +60,7 @@ func TestADecisionNamesWhoAndWhyInBounds(t *testing.T) {
 	assert.Contains(t, told[0].message, "jjj...: yyy", "both have a share")
 
 	told = approvalNews(decided(nil), decided(&fleet.RegistrationApproval{Decision: "approve"}))
-	assert.Equal(t, "Request r was approved by somebody who gave no name", told[0].message)
+	assert.Equal(t, "Request r was approved by an unknown user", told[0].message)
 }
 
 func TestADecisionHasOneNameForEachThatItIsToldOf(t *testing.T) {

@@ -21,7 +21,7 @@ var clusterRows = []row{
 	{condition: fleet.ClusterConditionRegistered, quiet: []string{reasonWaitingForAgent},
 		reached: reasonRegistered, message: "The agent uses the credential that the hub granted"},
 	{condition: fleet.ClusterConditionAgentConnected, quiet: []string{reasonWaitingForAgent}, loud: []string{registration.ReasonCloneSuspected},
-		restored: reasonConnected, message: "Heartbeats come again"},
+		restored: reasonConnected, message: "Heartbeats resumed"},
 	{condition: fleet.ClusterConditionCredentialValid, loud: []string{reasonExpiresSoon}},
 	{condition: fleet.ClusterConditionUnique},
 	{condition: fleet.ClusterConditionAgentUpgraded},

@@ -16,14 +16,14 @@ const freshFor = 5 * time.Second
 
 var (
 	clustersDesc = prometheus.NewDesc("fleet_clusters",
-		"Clusters by state, as fleet cluster list shows it, and by how they join. Those of another manager are left out.", []string{"state", "joined_by"}, nil)
+		"Clusters by state (as in fleet cluster list) and registration method. Excludes externally managed clusters.", []string{"state", "joined_by"}, nil)
 	credentialsDesc = prometheus.NewDesc("fleet_cluster_credentials",
-		"Clusters by when a credential or CA of theirs ends, as status.credential says: each under the smallest term that holds, and under unknown where the status does not say. Clusters that are revoked, are being deleted or are another manager's are left out.",
+		"Clusters by time until a credential or CA expires, from status.credential. Each is counted in the shortest matching interval, or as unknown if the status has no expiry. Excludes revoked, terminating and externally managed clusters.",
 		[]string{"credential", "ends"}, nil)
 	ungrantedDesc = prometheus.NewDesc("fleet_registration_ungranted_requests",
-		"Registration requests that are not granted, by the reason of condition Granted; Unanswered has none yet.", []string{"reason"}, nil)
+		"Ungranted ClusterRegistrations by the reason of the Granted condition. Unanswered means the condition is not set yet.", []string{"reason"}, nil)
 	tokensDesc = prometheus.NewDesc("fleet_registration_tokens",
-		"Registration tokens by state: Ready to be used, Waiting for moments, Failing until somebody does something, Leaving, Crowded with requests that lead to nothing, so that no more are kept.", []string{"state"}, nil)
+		"Registration tokens by state: Ready, Waiting (transient), Failing (needs user action), Leaving (being deleted) or Crowded (limit of ungranted ClusterRegistrations reached).", []string{"state"}, nil)
 )
 
 // collector makes a census of the caches when it is asked. Before they have their first list it has nothing to say.

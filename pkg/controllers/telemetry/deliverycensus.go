@@ -12,10 +12,10 @@ import (
 
 var (
 	bundlesDesc = prometheus.NewDesc("fleet_bundles",
-		"Bundles by state, and whether they are an agent's own. Waiting ones the hub has not looked at yet, or they wait for something that comes by itself; Refused ones need somebody; else it is the worst state of their clusters.",
+		"Bundles by state and whether they are agent bundles. Waiting means not yet reconciled or temporarily blocked; Refused needs user action; any other state is the worst among the bundle's clusters.",
 		[]string{"state", "of"}, nil)
 	deploymentsDesc = prometheus.NewDesc("fleet_bundledeployments",
-		"BundleDeployments by state, as their agents report them, and whether they are an agent's own.", []string{"state", "of"}, nil)
+		"BundleDeployments by reported state and whether they belong to an agent bundle.", []string{"state", "of"}, nil)
 )
 
 // States that bundles have beside those of their clusters.

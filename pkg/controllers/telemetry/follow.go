@@ -22,12 +22,12 @@ func follow[T any, P object[T]](ctx context.Context, kind kube.Watched, tell fun
 	informer := kind.Informer()
 	registration, err := informer.AddEventHandler(follower[T, P]{tell: tell})
 	if err != nil {
-		logrus.Errorf("Events and figures of one kind are missing, its informer takes no handler: %v", err)
+		logrus.Errorf("Failed to add an informer handler; Events and metrics for one kind will be missing: %v", err)
 		return
 	}
 	context.AfterFunc(ctx, func() {
 		if err := informer.RemoveEventHandler(registration); err != nil {
-			logrus.Warnf("An informer still tells of changes: %v", err)
+			logrus.Warnf("Failed to remove an informer handler: %v", err)
 		}
 	})
 }

@@ -105,7 +105,7 @@ func (l *ledger) work(ctx context.Context, name string) error {
 	}
 	if err != nil {
 		l.dropped(e.eventType)
-		logrus.WithField("event", e.reason).Warnf("An Event about %s %s/%s was given up: %v", about.kind, about.namespace, about.name, err)
+		logrus.WithField("event", e.reason).Warnf("Dropped an Event for %s %s/%s: %v", about.kind, about.namespace, about.name, err)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -30,32 +30,32 @@ type Metrics struct {
 func NewMetrics(registry prometheus.Registerer) (*Metrics, error) {
 	m := &Metrics{registry: registry}
 	m.handshakes = m.counters("fleet_registration_handshakes_total",
-		"What became of registration requests. granted; used: the agent was seen with the credential; refused, once for each reason; denied by a person; taken_back: a grant; expired: a grant that no agent took before its import account ended; abandoned: deleted without having been granted or denied.",
+		"ClusterRegistration outcomes: granted, used (the agent used the credential), refused (once per reason), denied (by a user), taken_back (grant revoked), expired (the import account expired before the agent fetched the credential) or abandoned (deleted before being granted or denied).",
 		"result", results)
 	m.refusals = m.counters("fleet_registration_refusals_total",
-		"Times that a registration request was refused, or refused for another reason than before. Waits that end by themselves and denials are left out.",
+		"ClusterRegistration refusals, counted again when the reason changes. Excludes transient waits and denials.",
 		"reason", withOther(requestRefusals))
 	m.grantDuration = m.histogram("fleet_registration_grant_duration_seconds",
-		"Time from when this hub first saw a registration request, or its approval, until it was granted.")
+		"Time from the hub first observing a ClusterRegistration, or its approval, until the grant.")
 	m.useDuration = m.histogram("fleet_registration_use_duration_seconds",
-		"Time from the grant of a registration request until the hub saw the credential in use.")
+		"Time from the grant of a ClusterRegistration until the hub observed the credential in use.")
 	m.joinDuration = m.histogram("fleet_registration_join_duration_seconds",
-		"Time from when this hub first saw a registration request, or its approval, until it saw the credential in use, which makes the cluster Registered.")
+		"Time from the hub first observing a ClusterRegistration, or its approval, until the credential is in use and the cluster is Registered.")
 	m.imports = m.counters("fleet_cluster_imports_total",
-		"Imports that were done (imported), and times that condition Imported became False for a reason, or for another one. A failure that repeats itself for the same reason counts once; what was ordered (LocalAgentDisabled, Revoked) does not count.",
+		"Completed imports (imported) and changes of the Imported condition to False, by reason. Repeated failures with the same reason count once. Excludes LocalAgentDisabled and Revoked.",
 		"result", append([]string{resultImported}, withOther(importFailures)...))
 	m.attempts = m.counters("fleet_cluster_import_attempts_total",
-		"Attempts at an import, by how each ended: it was done (imported), or the reason that condition Imported got. Each counts, also where the last one ended in the same way. One that waits for its token, that was overtaken by a change of its Cluster, or that the end of the hub cut off, has no end.",
+		"Import attempts by result: imported, or the reason of the Imported condition. Every retry counts. Excludes attempts that are waiting for a token, superseded by a Cluster change or interrupted by hub shutdown.",
 		"result", append([]string{resultImported}, withOther(attemptFailures)...))
 	m.heartbeats = prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "fleet_cluster_heartbeats_total", Help: "Renewals of the Leases of agents that this hub saw.",
+		Name: "fleet_cluster_heartbeats_total", Help: "Agent Lease renewals observed by this hub.",
 	})
 	m.provenance = prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "fleet_registration_provenance_enforced",
-		Help: "1 while it is proved that the API server checks what registration requests say of their origin, else 0: condition ProvenanceEnforced of registration tokens.",
+		Help: "1 if the API server is verified to enforce ClusterRegistration provenance, otherwise 0. Matches the ProvenanceEnforced condition of registration tokens.",
 	})
 	m.dropped = m.counters("fleet_events_dropped_total",
-		"Events that this hub left out: there were too many of one object or of all, or one about a decision could not be written.",
+		"Events dropped by the per-object or global rate limit, and decision Events that could not be written.",
 		"type", []string{corev1.EventTypeNormal, corev1.EventTypeWarning})
 	m.register(m.heartbeats)
 	m.register(m.provenance)
@@ -66,16 +66,16 @@ func NewMetrics(registry prometheus.Registerer) (*Metrics, error) {
 // addDelivery registers what is counted of bundles.
 func (m *Metrics) addDelivery() {
 	m.bundleRefusals = m.counters("fleet_bundle_refusals_total",
-		"Times that nothing could be done for a bundle, or for another reason than before, until somebody does something: the reasons of its condition Ready.",
+		"Bundle errors that need user action, by the reason of the Ready condition. Counted again when the reason changes.",
 		"reason", withOther(bundleRefusals))
 	m.deploymentFailures = prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "fleet_bundledeployment_failures_total",
-		Help: "Times that an agent reported that it could not apply the version which it is to have; once for each version that fails.",
+		Help: "Deployment failures reported by agents, counted once per failed version.",
 	})
 	m.rolloutDuration = m.histogram("fleet_bundle_rollout_duration_seconds",
-		"Time from when this hub saw a bundle that was made or changed until all its clusters were ready.")
+		"Time from the hub observing a new or changed bundle until all its clusters were ready.")
 	m.applyDuration = m.histogram("fleet_bundledeployment_apply_duration_seconds",
-		"Time from when this hub released a version to a cluster until it saw that its agent applied it.")
+		"Time from the hub rolling out a version to a cluster until the agent reported it applied.")
 	m.register(m.deploymentFailures)
 }
 
@@ -109,7 +109,7 @@ func (m *Metrics) Close() {
 
 func (m *Metrics) register(c prometheus.Collector) {
 	if err := m.registry.Register(c); err != nil {
-		m.err = errors.Join(m.err, fmt.Errorf("registering figures: %w", err))
+		m.err = errors.Join(m.err, fmt.Errorf("registering metrics: %w", err))
 		return
 	}
 	m.collectors = append(m.collectors, c)

@@ -34,7 +34,7 @@ func grantNews(before, after *fleet.ClusterRegistration) []announcement {
 	switch {
 	case is.Status == corev1.ConditionTrue && !granted:
 		return []announcement{{
-			event: normal(aboutRequest(after), reasonGranted, fmt.Sprintf("Granted as cluster %s: the credential waits for the agent", after.Status.ClusterName)),
+			event: normal(aboutRequest(after), reasonGranted, fmt.Sprintf("Granted as cluster %s: the credential is ready for the agent", after.Status.ClusterName)),
 			count: count{handshakes, resultGranted},
 		}}
 	case is.Status != corev1.ConditionFalse || slices.Contains(requestWaits, is.Reason):
@@ -66,7 +66,7 @@ func refusalNews(r *fleet.ClusterRegistration, is *genericcondition.GenericCondi
 	if is.Reason == reasonIdentityConflict && r.Status.ClusterName != "" {
 		about := subject{kind: clusterKind, namespace: r.Namespace, name: r.Status.ClusterName}
 		out = append(out, announcement{event: warning(about, is.Reason, fmt.Sprintf(
-			"Request %s is refused: somebody asks for this cluster with another key; the agent that is connected is not touched", r.Name))})
+			"Request %s is refused: it claims this cluster with a different key; the connected agent is not affected", r.Name))})
 	}
 	return out
 }

@@ -11,7 +11,7 @@ var (
 	tokenRow = row{condition: fleet.TokenConditionReady, quiet: tokenWaits}
 	crowdRow = row{
 		condition: fleet.TokenConditionRequestsAccepted, restored: "RequestsAccepted",
-		message: "there is room again for requests of this token that lead to nothing yet",
+		message: "the token is below its limit of ungranted ClusterRegistrations again",
 	}
 )
 
@@ -38,5 +38,5 @@ func tokenEnd(t *fleet.ClusterRegistrationToken, now time.Time) []announcement {
 		return nil
 	}
 	return []announcement{{event: warning(aboutToken(t), reasonTokenExpired,
-		"spec.ttl is over: the token can no longer be used to register; clusters that have registered with it are not touched")}}
+		"spec.ttl expired: the token can no longer be used to register; clusters that have registered with it are not affected")}}
 }

@@ -112,7 +112,7 @@ func TestTheRolloutHoldsBack(t *testing.T) {
 	}
 	changes := At(facts).Changes()
 	assert.Equal(t, map[string]Action{"a": Wait, "b": Change, "c": Wait}, actions(changes))
-	assert.Contains(t, changeAt(t, changes, "a").Reason, `the partition "first" comes first`)
+	assert.Contains(t, changeAt(t, changes, "a").Reason, `partition "first" is rolled out first`)
 
 	facts.Bundle.Spec.Paused = true
 	assert.Equal(t, Stage, changeAt(t, At(facts).Changes(), "b").Action)

@@ -149,7 +149,7 @@ var irreplaceable = map[schema.GroupKind]bool{
 // replace deletes and recreates an object that cannot be updated.
 func (c *Client) replace(info *resource.Info, desired *unstructured.Unstructured, cause error) error {
 	if irreplaceable[idOf(info).GroupKind] {
-		return fmt.Errorf("%s is not removed and made again, although force is set, because what it holds would be lost: %w", describe(info), shorten(cause))
+		return fmt.Errorf("%s is not recreated, although force is set, because its data would be lost: %w", describe(info), shorten(cause))
 	}
 	if err := c.deleteObject(info, nil, background); err != nil {
 		return failed("recreating", info, err)

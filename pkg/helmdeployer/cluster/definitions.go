@@ -18,7 +18,7 @@ func (c *Client) InstallDefinitions(objects []*unstructured.Unstructured) error 
 	installer.release.Force = ""
 	infos, err := installer.Infos(objects, false)
 	if err != nil {
-		return fmt.Errorf("the definitions of the chart: %w", err)
+		return fmt.Errorf("the chart's CRDs: %w", err)
 	}
 	err = c.inOrder(infos, func(info *resource.Info) error {
 		live, err := c.get(info)

@@ -111,7 +111,7 @@ func (s *served) versionSet() (chartutil.VersionSet, error) {
 	// An aggregated API that does not answer must not stop what does not need it.
 	versions, err := action.GetVersionSet(s.cache)
 	if err != nil && !discovery.IsGroupDiscoveryFailedError(err) {
-		return nil, fmt.Errorf("reading what the cluster serves: %w", err)
+		return nil, fmt.Errorf("discovering the cluster's APIs: %w", err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

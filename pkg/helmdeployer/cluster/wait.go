@@ -73,7 +73,7 @@ func (c *Client) WaitForDelete(resources kube.ResourceList, timeout time.Duratio
 		timeout = HookTimeout
 	}
 	resources = resources.Filter(func(info *resource.Info) bool { return !c.spared[info] })
-	return c.await("still there", resources, timeout, 4*soonPeriod, func(_ context.Context, info *resource.Info) (bool, error) {
+	return c.await("not deleted", resources, timeout, 4*soonPeriod, func(_ context.Context, info *resource.Info) (bool, error) {
 		object, err := Live(info)
 		if err != nil && !isTransient(err) {
 			return false, err

@@ -37,7 +37,7 @@ var (
 )
 
 var (
-	errClosed = errors.New("the fetch has ended")
+	errClosed = errors.New("the download has already finished")
 	errChart  = fmt.Errorf("the chart is larger than %d bytes when it is unpacked", maxUnpacked)
 )
 
@@ -113,7 +113,7 @@ func unpackedSize(archive io.Reader, size int64, depth int) (int64, error) {
 			continue
 		}
 		if depth == 0 {
-			return size, fmt.Errorf("the chart has charts in charts, more than %d deep", maxNested)
+			return size, fmt.Errorf("the chart has subcharts nested more than %d deep", maxNested)
 		}
 		if size, err = unpackedSize(files, size, depth-1); err != nil {
 			return size, err

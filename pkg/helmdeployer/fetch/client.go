@@ -50,7 +50,7 @@ func newFetcher(ctx context.Context, source Source, access Access) (*fetcher, er
 			return nil, fmt.Errorf("reading the system's root certificates: %w", err)
 		}
 		if !roots.AppendCertsFromPEM(access.CABundle) {
-			return nil, errors.New("the CA bundle of the chart's repository holds no certificate: it must be PEM")
+			return nil, errors.New("the CA bundle of the chart's repository contains no certificate: it must be PEM")
 		}
 		settings.RootCAs = roots
 	}
@@ -69,7 +69,7 @@ func newFetcher(ctx context.Context, source Source, access Access) (*fetcher, er
 func refuseLinkLocal(_, address string, _ syscall.RawConn) error {
 	at, err := netip.ParseAddrPort(address)
 	if err != nil {
-		return fmt.Errorf("address %.80q cannot be read", address)
+		return fmt.Errorf("invalid URL %.80q", address)
 	}
 	if isRefused(at.Addr()) {
 		return errors.New("charts are not fetched from link-local addresses")
@@ -122,7 +122,7 @@ func (f *fetcher) fromRegistry(ctx context.Context, address, version string) ([]
 	}
 	client, err := registry.NewClient(options...)
 	if err != nil {
-		return nil, fmt.Errorf("a client for the registry: %w", err)
+		return nil, fmt.Errorf("creating the registry client: %w", err)
 	}
 	ref := strings.TrimSuffix(strings.TrimPrefix(address, registry.OCIScheme+"://"), "/")
 	// Helm's client knows no context: it runs on, bounded by the client's timeout, when this one ends.
@@ -153,7 +153,7 @@ func pull(client *registry.Client, ref, version string) ([]byte, error) {
 		return nil, plain(err)
 	}
 	if result.Chart == nil || len(result.Chart.Data) > maxChart {
-		return nil, fmt.Errorf("it is no chart, or larger than %d bytes", maxChart)
+		return nil, fmt.Errorf("it is not a chart, or is larger than %d bytes", maxChart)
 	}
 	return result.Chart.Data, nil
 }

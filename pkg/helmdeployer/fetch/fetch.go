@@ -70,7 +70,7 @@ func (s Source) String() string {
 func redacted(address string) string {
 	parsed, err := url.Parse(address)
 	if err != nil {
-		return "(an address that cannot be read)"
+		return "(invalid URL)"
 	}
 	parsed.RawQuery = ""
 	return fmt.Sprintf("%.200q", parsed.Redacted())
@@ -97,7 +97,7 @@ func (f *fetcher) archive(ctx context.Context, source Source) ([]byte, error) {
 func (f *fetcher) fromRepository(ctx context.Context, source Source) ([]byte, error) {
 	base, err := url.Parse(source.Repo)
 	if err != nil {
-		return nil, errors.New("the address of the repository cannot be read")
+		return nil, errors.New("the repository URL is invalid")
 	}
 	at := *base
 	at.Path = path.Join("/", base.Path, "index.yaml")
@@ -110,21 +110,21 @@ func (f *fetcher) fromRepository(ctx context.Context, source Source) ([]byte, er
 		return nil, err
 	}
 	if len(found.URLs) == 0 {
-		return nil, fmt.Errorf("the index of the repository names no address for version %.40q", found.Version)
+		return nil, fmt.Errorf("the repository index has no URL for version %.40q", found.Version)
 	}
 	address, err := repo.ResolveReferenceURL(source.Repo, found.URLs[0])
 	if err != nil {
-		return nil, errors.New("the index of the repository has an address for the chart that cannot be read")
+		return nil, errors.New("the repository index has an invalid chart URL")
 	}
 	if registry.IsOCI(address) {
 		return f.fromRegistry(ctx, address, found.Version)
 	}
 	target, err := url.Parse(address)
 	if err != nil {
-		return nil, errors.New("the index of the repository has an address for the chart that cannot be read")
+		return nil, errors.New("the repository index has an invalid chart URL")
 	}
 	if base.Scheme == "https" && target.Scheme == "http" {
-		return nil, errors.New("the index of the repository names an address without TLS for the chart, though it came with TLS itself")
+		return nil, errors.New("the repository index was served over TLS but lists a chart URL without TLS")
 	}
 	return f.get(ctx, address, f.origin.isFrom(target), maxChart)
 }
@@ -133,10 +133,10 @@ func (f *fetcher) fromRepository(ctx context.Context, source Source) ([]byte, er
 func (f *fetcher) get(ctx context.Context, address string, credentials bool, limit int64) ([]byte, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
-		return nil, errors.New("the address cannot be read")
+		return nil, errors.New("invalid URL")
 	}
 	if req.URL.Scheme != "http" && req.URL.Scheme != "https" {
-		return nil, fmt.Errorf("addresses with scheme %.20q are not fetched", req.URL.Scheme)
+		return nil, fmt.Errorf("URL scheme %.20q is not supported", req.URL.Scheme)
 	}
 	if credentials && f.access.Username != "" {
 		req.SetBasicAuth(f.access.Username, f.access.Password)

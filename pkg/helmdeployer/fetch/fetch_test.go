@@ -101,10 +101,10 @@ func TestWhatIsNotFetched(t *testing.T) {
 	}))
 	t.Cleanup(leading.Close)
 	for want, source := range map[string]Source{
-		"an address without TLS":                         {Repo: leading.URL, Chart: "app"},
-		"addresses with scheme \"file\" are not fetched": {Chart: "file://" + t.TempDir() + "/app.tgz"},
-		"it redirects from https":                        {Chart: downgrade.URL + "/app.tgz"},
-		"is this the address of a Helm repository?":      {Repo: plain.URL, Chart: "app"},
+		"a chart URL without TLS":                   {Repo: leading.URL, Chart: "app"},
+		"URL scheme \"file\" is not supported":      {Chart: "file://" + t.TempDir() + "/app.tgz"},
+		"it redirects from https":                   {Chart: downgrade.URL + "/app.tgz"},
+		"is this the address of a Helm repository?": {Repo: plain.URL, Chart: "app"},
 	} {
 		_, err := Chart(t.Context(), source, Access{InsecureSkipTLSVerify: true})
 		require.ErrorContains(t, err, want)

@@ -36,10 +36,10 @@ func TestARecordThatBecomesTooLargeIsRefused(t *testing.T) {
 	require.NoError(t, err)
 	binary.LittleEndian.PutUint32(plain[len(plain)-4:], 1000)
 	_, _, err = decodeRelease([]byte(base64.StdEncoding.EncodeToString(plain)))
-	require.ErrorContains(t, err, "it is larger than the 1000 bytes that it says")
+	require.ErrorContains(t, err, "it is larger than the declared 1000 bytes")
 
 	_, _, err = decodeRelease([]byte(base64.StdEncoding.EncodeToString(plain[:10])))
-	require.ErrorContains(t, err, "it is cut off")
+	require.ErrorContains(t, err, "the data is truncated")
 }
 
 func TestRecordsOfOneReleaseAreBoundedTogether(t *testing.T) {
@@ -53,7 +53,7 @@ func TestRecordsOfOneReleaseAreBoundedTogether(t *testing.T) {
 		require.NoError(t, err)
 	}
 	_, err := Open(t.Context(), client.CoreV1().Secrets("apps"), "app", time.Now)
-	require.ErrorContains(t, err, fmt.Sprintf("the records of release app are larger than %d bytes together", maxHistory))
+	require.ErrorContains(t, err, fmt.Sprintf("the Secrets of release app are larger than %d bytes in total", maxHistory))
 	for _, revision := range []int{4, 5} {
 		require.NoError(t, client.CoreV1().Secrets("apps").Delete(t.Context(), Key("app", revision), metav1.DeleteOptions{}))
 	}

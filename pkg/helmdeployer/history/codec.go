@@ -46,7 +46,7 @@ type TooLargeError struct {
 }
 
 func (e *TooLargeError) Error() string {
-	return fmt.Sprintf("the record of the release takes %d bytes, of at most %d: split the bundle", e.Size, e.Limit)
+	return fmt.Sprintf("the release Secret needs %d bytes (limit %d): split the bundle", e.Size, e.Limit)
 }
 
 // TooManyError says that a release has too many of something for its record.
@@ -56,7 +56,7 @@ type TooManyError struct {
 }
 
 func (e *TooManyError) Error() string {
-	return fmt.Sprintf("the record of the release has %d %s, of at most %d: split the bundle", e.Count, e.What, e.Limit)
+	return fmt.Sprintf("the release has %d %s (limit %d): split the bundle", e.Count, e.What, e.Limit)
 }
 
 // values is how many values a document has, and a few more: what stands after the beginning of a list or an object, or after a
@@ -143,7 +143,7 @@ func decode(record []byte, into any) (size int, err error) {
 		return 0, &TooManyError{What: "values", Count: n, Limit: maxValues}
 	}
 	if err := json.Unmarshal(data, into); err != nil {
-		return 0, fmt.Errorf("decoding the record of a release: %w", err)
+		return 0, fmt.Errorf("decoding the release Secret: %w", err)
 	}
 	return size, nil
 }
@@ -153,17 +153,17 @@ func open(record []byte) (packed []byte, size int, err error) {
 	packed = make([]byte, base64.StdEncoding.DecodedLen(len(record)))
 	n, err := base64.StdEncoding.Decode(packed, record)
 	if err != nil {
-		return nil, 0, fmt.Errorf("decoding the record of a release: %w", err)
+		return nil, 0, fmt.Errorf("decoding the release Secret: %w", err)
 	}
 	packed, size = packed[:n], n
 	if bytes.HasPrefix(packed, gzipMagic) {
 		if n < gzipSmallest {
-			return nil, 0, errors.New("unpacking the record of a release: it is cut off")
+			return nil, 0, errors.New("unpacking the release Secret: the data is truncated")
 		}
 		size = int(binary.LittleEndian.Uint32(packed[n-4:]))
 	}
 	if size > maxUnpacked {
-		return nil, 0, fmt.Errorf("unpacking the record of a release: it is larger than %d bytes", maxUnpacked)
+		return nil, 0, fmt.Errorf("unpacking the release Secret: it is larger than %d bytes", maxUnpacked)
 	}
 	return packed, size, nil
 }
@@ -176,14 +176,14 @@ func unpack(packed []byte, size int) ([]byte, error) {
 	}
 	reader, err := gzip.NewReader(bytes.NewReader(packed))
 	if err != nil {
-		return nil, fmt.Errorf("unpacking the record of a release: %w", err)
+		return nil, fmt.Errorf("unpacking the release Secret: %w", err)
 	}
 	data, err := io.ReadAll(io.LimitReader(reader, int64(size)+1))
 	if err != nil {
-		return nil, fmt.Errorf("unpacking the record of a release: %w", err)
+		return nil, fmt.Errorf("unpacking the release Secret: %w", err)
 	}
 	if len(data) > size {
-		return nil, fmt.Errorf("unpacking the record of a release: it is larger than the %d bytes that it says", size)
+		return nil, fmt.Errorf("unpacking the release Secret: it is larger than the declared %d bytes", size)
 	}
 	return data, nil
 }
@@ -196,13 +196,13 @@ func decodeRelease(record []byte) (*release.Release, int, error) {
 		return nil, 0, err
 	}
 	if r.Name == "" || r.Info == nil {
-		return nil, 0, errors.New("the record of a release has no name or no state")
+		return nil, 0, errors.New("the stored release has no name or no status")
 	}
 	if len(r.Hooks) > maxHooks {
 		return nil, 0, &TooManyError{What: "hooks", Count: len(r.Hooks), Limit: maxHooks}
 	}
 	if slices.Contains(r.Hooks, nil) { // which Helm takes for one
-		return nil, 0, errors.New("the record of a release has a hook that is null")
+		return nil, 0, errors.New("the stored release has a null hook")
 	}
 	return r, size, nil
 }

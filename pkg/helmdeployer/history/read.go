@@ -38,7 +38,7 @@ func Key(name string, revision int) string {
 
 // ParseID reads what String writes. It may come out of a status that others can write.
 func ParseID(s string) (ID, error) {
-	bad := fmt.Errorf("%.120q is no release ID: it reads <namespace>/<name>:<revision>", s)
+	bad := fmt.Errorf("%.120q is not a release ID: expected <namespace>/<name>:<revision>", s)
 	namespace, rest, ok := strings.Cut(s, "/")
 	if !ok {
 		return ID{}, bad
@@ -52,10 +52,10 @@ func ParseID(s string) (ID, error) {
 }
 
 // ErrNotFound says that a revision is not recorded.
-var ErrNotFound = errors.New("the release is not recorded on the cluster")
+var ErrNotFound = errors.New("the release was not found on the cluster")
 
 // ErrUnreadable says that a record is not one that Helm could have written, or too large.
-var ErrUnreadable = errors.New("its record cannot be read")
+var ErrUnreadable = errors.New("its release Secret cannot be read")
 
 // Read reads one revision.
 func Read(ctx context.Context, client typedcore.SecretsGetter, id ID) (*release.Release, error) {
@@ -67,7 +67,7 @@ func Read(ctx context.Context, client typedcore.SecretsGetter, id ID) (*release.
 		return nil, fmt.Errorf("release %s: %w", id, err)
 	}
 	if secret.Type != SecretType {
-		return nil, fmt.Errorf("release %s: secret %s is of another type than Helm's", id, secret.Name)
+		return nil, fmt.Errorf("release %s: secret %s does not have the Helm release type", id, secret.Name)
 	}
 	found, _, err := decodeRelease(secret.Data[dataKey])
 	if err != nil {
@@ -191,7 +191,7 @@ func Forget(ctx context.Context, client metadata.Interface, namespace, name stri
 	selector := labels.Set{OwnerLabel: Owner, NameLabel: name}.AsSelector().String()
 	list, err := client.Resource(secrets).Namespace(namespace).List(ctx, metav1.ListOptions{LabelSelector: selector})
 	if err != nil {
-		return fmt.Errorf("the records of release %s/%s: %w", namespace, name, err)
+		return fmt.Errorf("the Secrets of release %s/%s: %w", namespace, name, err)
 	}
 	var errs []error
 	for i := range list.Items {
@@ -201,7 +201,7 @@ func Forget(ctx context.Context, client metadata.Interface, namespace, name stri
 		}
 		err := client.Resource(secrets).Namespace(namespace).Delete(ctx, found.Name, metav1.DeleteOptions{Preconditions: &metav1.Preconditions{UID: &found.UID}})
 		if err != nil && !apierrors.IsNotFound(err) {
-			errs = append(errs, fmt.Errorf("the records of release %s/%s: %w", namespace, name, err))
+			errs = append(errs, fmt.Errorf("the Secrets of release %s/%s: %w", namespace, name, err))
 		}
 	}
 	return errors.Join(errs...)

@@ -37,7 +37,7 @@ const (
 )
 
 // ErrTaken says that somebody else has changed a record since it was read: another agent, or a person with Helm.
-var ErrTaken = errors.New("the release was changed by somebody else in the meantime")
+var ErrTaken = errors.New("the release was modified concurrently")
 
 // recordsPage is how many records are read at a time. A release has two or three.
 const recordsPage = 10
@@ -94,14 +94,14 @@ func Open(ctx context.Context, secrets typedcore.SecretInterface, name string, n
 func (r *Records) add(secret *corev1.Secret) error {
 	decoded, size, err := decodeRelease(secret.Data[dataKey])
 	if err != nil {
-		return fmt.Errorf("secret %s cannot be read, and has to be removed by hand: %w", secret.Name, err)
+		return fmt.Errorf("secret %s cannot be read and must be deleted manually: %w", secret.Name, err)
 	}
 	split, err := joinParts(r.ctx, r.secrets, secret.Name, decoded)
 	if err != nil {
 		return fmt.Errorf("release %s: %w", r.name, err)
 	}
 	if r.size += size + len(split.manifest); r.size > maxHistory {
-		return fmt.Errorf("the records of release %s are larger than %d bytes together: remove those that are not Helm's, or lower helm.maxHistory", r.name, maxHistory)
+		return fmt.Errorf("the Secrets of release %s are larger than %d bytes in total: delete those not created by Helm, or lower helm.maxHistory", r.name, maxHistory)
 	}
 	decoded.Labels = foreign(secret.Labels)
 	r.byKey[secret.Name] = &record{release: decoded, labels: secret.Labels, version: secret.ResourceVersion, split: split}

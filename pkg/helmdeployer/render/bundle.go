@@ -82,7 +82,7 @@ func IsRemote(chartName string) bool {
 // kustomize where there is a kustomization, else plain manifests.
 func Prepare(in Input) (*Bundle, error) {
 	if len(in.Files) == 0 && in.Fetched == nil {
-		return nil, errors.New("the content of the bundle has no files: nothing is deployed, and nothing removed, for an empty content")
+		return nil, errors.New("the content of the bundle has no files: nothing is deployed or removed")
 	}
 	files, err := applyOverlays(in.Files, overlays(in.Options))
 	if err != nil {
@@ -121,7 +121,7 @@ func (b *Bundle) findChart(files []content.File, in Input) (err error) {
 		return err
 	}
 	if helm := in.Options.Helm; helm != nil && helm.Chart != "" && b.kustomize == nil {
-		return fmt.Errorf("helm.chart names %.120q, and the bundle has no Chart.yaml there", helm.Chart)
+		return fmt.Errorf("helm.chart is %.120q, but the bundle has no Chart.yaml there", helm.Chart)
 	}
 	var templates []content.File
 	if b.kustomize == nil {

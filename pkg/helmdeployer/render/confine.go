@@ -56,7 +56,7 @@ func (k *kustomization) checkFields(folder string, fields map[string]any) error 
 		var err error
 		switch {
 		case slices.ContainsFunc(refused, folds(key)):
-			err = fmt.Errorf("charts are not rendered by kustomize here: use the bundle's helm options")
+			err = fmt.Errorf("rendering charts with kustomize is not supported: use the bundle's helm options")
 		case slices.ContainsFunc(inside, folds(key)):
 			err = k.checkEntries(folder, value)
 		case slices.ContainsFunc(plugins, folds(key)):
@@ -79,7 +79,7 @@ func folds(key string) func(string) bool {
 func (k *kustomization) checkEntries(folder string, value any) error {
 	for _, entry := range texts(value) {
 		if strings.ContainsAny(entry, ":@?") || strings.Contains(strings.ToLower(entry), "github.com") || !k.has(path.Join(folder, entry)) {
-			return fmt.Errorf("%.120q is not in the bundle, and nothing is loaded from elsewhere", entry)
+			return fmt.Errorf("%.120q is not in the bundle; external resources are not supported", entry)
 		}
 	}
 	return nil
@@ -101,7 +101,7 @@ func (k *kustomization) checkPlugins(folder string, value any) error {
 		data := []byte(entry)
 		if !strings.Contains(entry, "\n") {
 			if data = k.read(path.Join(folder, entry)); data == nil {
-				return fmt.Errorf("%.120q is no file of the bundle", entry)
+				return fmt.Errorf("%.120q is not a file in the bundle", entry)
 			}
 		}
 		objects, err := Decode(data)
@@ -110,7 +110,7 @@ func (k *kustomization) checkPlugins(folder string, value any) error {
 		}
 		for _, object := range objects {
 			if object.GetAPIVersion() != "builtin" {
-				return fmt.Errorf("%s is no built-in plugin, and no others are run", describe(object))
+				return fmt.Errorf("%s is not a built-in plugin; external plugins are not supported", describe(object))
 			}
 			if err := k.scan(folder, object.Object); err != nil {
 				return err
@@ -153,7 +153,7 @@ func checkNames(value any, field string) error {
 	case string:
 		lower := strings.ToLower(value)
 		if !strings.Contains(value, "\n") && (strings.Contains(lower, "http:") || strings.Contains(lower, "https:")) {
-			return fmt.Errorf("%.120q is an address: nothing is loaded from elsewhere", value)
+			return fmt.Errorf("%.120q is a URL; external resources are not supported", value)
 		}
 	}
 	return nil

@@ -11,7 +11,7 @@ import (
 func (f *Finish) Run(rendered *bytes.Buffer) (*bytes.Buffer, error) {
 	objects, err := Decode(rendered.Bytes())
 	if err != nil {
-		return nil, fmt.Errorf("what the chart rendered: %w", err)
+		return nil, fmt.Errorf("rendered chart: %w", err)
 	}
 	objects, err = f.Objects(objects)
 	if err != nil {

@@ -89,7 +89,7 @@ func (f *Finish) place(objects []*unstructured.Unstructured) error {
 	var scoped []string
 	for _, object := range objects {
 		if object.GetName() == "" {
-			return fmt.Errorf("a %.60s has no metadata.name: what is applied again and again needs one", object.GetKind())
+			return fmt.Errorf("a %.60s has no metadata.name: set one; generateName is not supported", object.GetKind())
 		}
 		namespaced, err := f.namespaced(own, object.GroupVersionKind())
 		switch {
@@ -159,8 +159,8 @@ func (e *ClusterScopedError) Error() string {
 	if len(shown) > maxScopedNamed {
 		shown, more = shown[:maxScopedNamed], fmt.Sprintf(" and %d more", len(e.Objects)-maxScopedNamed)
 	}
-	return fmt.Sprintf("invalid cluster scoped object [%s%s] found. A bundle with a target namespace (%s) may have none: "+
-		"take it out of the bundle, or use defaultNamespace instead of namespace", strings.Join(shown, ", "), more, e.Namespace)
+	return fmt.Sprintf("invalid cluster scoped object [%s%s] found. A bundle with a target namespace (%s) cannot "+
+		"contain cluster-scoped objects: remove them, or use defaultNamespace instead of namespace", strings.Join(shown, ", "), more, e.Namespace)
 }
 
 // unique leaves out what is there twice in the same form. Two forms of one object are an error.
@@ -175,7 +175,7 @@ func unique(objects []*unstructured.Unstructured) ([]*unstructured.Unstructured,
 			seen[id] = object
 			kept = append(kept, object)
 		case !equality.Semantic.DeepEqual(first.Object, object.Object):
-			return nil, errors.New(describe(object) + " is in the bundle twice, and differs: remove one")
+			return nil, errors.New(describe(object) + " is in the bundle twice with different content: remove one")
 		}
 	}
 	return kept, nil

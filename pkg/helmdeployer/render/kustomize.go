@@ -52,7 +52,7 @@ func findKustomization(files []content.File, options *fleet.KustomizeOptions) (*
 		}
 	}
 	if options != nil && options.Dir != "" {
-		return nil, fmt.Errorf("kustomize.dir names %.120q, and the bundle has no kustomization.yaml there", options.Dir)
+		return nil, fmt.Errorf("kustomize.dir is %.120q, but the bundle has no kustomization.yaml there", options.Dir)
 	}
 	return nil, nil
 }
@@ -85,7 +85,7 @@ func (k *kustomization) run(rendered []*unstructured.Unstructured) ([]*unstructu
 	}
 	objects, err := Decode(built)
 	if err != nil {
-		return nil, fmt.Errorf("what kustomize made: %w", err)
+		return nil, fmt.Errorf("kustomize output: %w", err)
 	}
 	return objects, nil
 }

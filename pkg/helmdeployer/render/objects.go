@@ -59,12 +59,12 @@ func checkMetadata(object *unstructured.Unstructured) error {
 	}
 	fields, ok := metadata.(map[string]any)
 	if !ok {
-		return fmt.Errorf("the metadata of the %.60s is no mapping", object.GetKind())
+		return fmt.Errorf("the metadata of the %.60s is not a mapping", object.GetKind())
 	}
 	for _, field := range []string{"name", "namespace"} {
 		if value, found := fields[field]; found && value != nil {
 			if _, ok := value.(string); !ok {
-				return fmt.Errorf("metadata.%s of the %.60s is no text: quote it", field, object.GetKind())
+				return fmt.Errorf("metadata.%s of the %.60s is not a string: quote it", field, object.GetKind())
 			}
 		}
 	}
@@ -82,7 +82,7 @@ func checkTexts(object *unstructured.Unstructured, field string, value any) erro
 	}
 	texts, ok := value.(map[string]any)
 	if !ok {
-		return fmt.Errorf("metadata.%s of %s is no mapping", field, describe(object))
+		return fmt.Errorf("metadata.%s of %s is not a mapping", field, describe(object))
 	}
 	for key, text := range texts {
 		if text == nil {
@@ -91,7 +91,7 @@ func checkTexts(object *unstructured.Unstructured, field string, value any) erro
 			continue
 		}
 		if _, ok := text.(string); !ok {
-			return fmt.Errorf("metadata.%s[%.80s] of %s is no text: quote it", field, key, describe(object))
+			return fmt.Errorf("metadata.%s[%.80s] of %s is not a string: quote it", field, key, describe(object))
 		}
 	}
 	return nil

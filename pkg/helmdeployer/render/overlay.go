@@ -45,7 +45,7 @@ func applyOverlays(files []content.File, overlays []string) ([]content.File, err
 			}
 		}
 		if !found {
-			return nil, fmt.Errorf("yaml.overlays names %.80q, and the bundle has no file below %.100q", overlay, folder)
+			return nil, fmt.Errorf("yaml.overlays lists %.80q, but the bundle has no files in %.100q", overlay, folder)
 		}
 	}
 	return merged, nil
@@ -137,7 +137,7 @@ func patchTarget(objects []*unstructured.Unstructured, patch []byte) (*unstructu
 			return object, nil
 		}
 	}
-	return nil, fmt.Errorf("the file has %d objects, and the patch names none of them by kind and metadata.name", len(objects))
+	return nil, fmt.Errorf("the file has %d objects, and the patch matches none of them by kind and metadata.name", len(objects))
 }
 
 // patchJSON patches by operations where the patch is a list, by strategic merge where the kind is built in, else by merge.

@@ -104,10 +104,10 @@ func AsBearer(cfg *rest.Config, token, userAgent string) (dynamic.Interface, err
 func ForUser(kubeconfig, context, userAgent string) (*rest.Config, error) {
 	cfg, err := userConfig(kubeconfig, context).ClientConfig()
 	if clientcmd.IsEmptyConfig(err) { // its own words name a variable that nobody reads
-		return nil, errors.New("no hub to talk to: give --kubeconfig, or set KUBECONFIG; the kubeconfig that was found is empty, or there is none")
+		return nil, errors.New("no hub configured: use --kubeconfig, or set KUBECONFIG; the default kubeconfig is empty or missing")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("no hub to talk to: give --kubeconfig, or set KUBECONFIG: %w", err)
+		return nil, fmt.Errorf("no hub configured: use --kubeconfig, or set KUBECONFIG: %w", err)
 	}
 	cfg.UserAgent = userAgent
 	unlimited(cfg)

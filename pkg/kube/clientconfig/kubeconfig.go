@@ -110,7 +110,7 @@ func decodeKubeconfig(data []byte) (*clientcmdapi.Config, error) {
 	case len(data) == 0:
 		return nil, errors.New("kubeconfig: it is empty")
 	case len(data) > MaxKubeconfig:
-		return nil, fmt.Errorf("kubeconfig: it has %d bytes, at most %d are read", len(data), MaxKubeconfig)
+		return nil, fmt.Errorf("kubeconfig: it has %d bytes; the limit is %d", len(data), MaxKubeconfig)
 	}
 	var raw *clientcmdapi.Config
 	err := userfile.Check(data)
@@ -159,7 +159,7 @@ func refuseCluster(cluster *clientcmdapi.Cluster) error {
 	case cluster.CertificateAuthority != "":
 		return refused("cluster.certificate-authority is a file", "certificate-authority-data")
 	case cluster.InsecureSkipTLSVerify:
-		return refused("cluster.insecure-skip-tls-verify would hand the credential to anyone", "certificate-authority-data")
+		return refused("cluster.insecure-skip-tls-verify exposes the credential to unverified servers", "certificate-authority-data")
 	}
 	return refuseProxy(cluster.ProxyURL)
 }
@@ -177,7 +177,7 @@ func refuseUser(user *clientcmdapi.AuthInfo) error {
 	case user.TokenFile != "":
 		return refused("user.tokenFile is a file", "token")
 	case strings.ContainsFunc(user.Token, func(r rune) bool { return r <= ' ' || r > '~' }):
-		return errors.New("kubeconfig: user.token has characters that no token has, such as a line break: was it cut, or encoded twice?")
+		return errors.New("kubeconfig: user.token contains invalid characters, such as a line break: check whether it was truncated or encoded twice")
 	}
 	return nil
 }
@@ -191,9 +191,9 @@ func refused(what, instead string) error {
 func BuildKubeconfig(server string, ca []byte, token, namespace string) ([]byte, error) {
 	switch {
 	case server == "":
-		return nil, errors.New("kubeconfig: no server URL to put in (apiServerURL)")
+		return nil, errors.New("kubeconfig: the server URL is empty (apiServerURL)")
 	case token == "":
-		return nil, errors.New("kubeconfig: no token to put in")
+		return nil, errors.New("kubeconfig: the token is empty")
 	}
 	out := clientcmdapi.NewConfig()
 	out.Clusters["cluster"] = &clientcmdapi.Cluster{Server: server, CertificateAuthorityData: ca}

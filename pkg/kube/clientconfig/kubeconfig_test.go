@@ -89,7 +89,7 @@ func TestKubeconfigIsRefusedByField(t *testing.T) {
 func TestKubeconfigThatIsNoneIsRefused(t *testing.T) {
 	for name, test := range map[string]struct{ data, says string }{
 		"empty":        {"", "empty"},
-		"too large":    {strings.Repeat("#", MaxKubeconfig+1), "at most"},
+		"too large":    {strings.Repeat("#", MaxKubeconfig+1), "the limit is"},
 		"not YAML":     {"\t{" + marker, "cannot be read"},
 		"a string":     {marker, "cannot be read"},
 		"another kind": {"apiVersion: v1\nkind: Secret\n", "cannot be read"},

@@ -10,8 +10,8 @@ import (
 )
 
 // ErrLinkLocal is about a connection: the kubeconfig names a host, and the host is such an address.
-var ErrLinkLocal = errors.New("cluster.server or cluster.proxy-url of the kubeconfig leads to a link-local address, where a cloud " +
-	"serves its machines' own credentials; it is refused")
+var ErrLinkLocal = errors.New("cluster.server or cluster.proxy-url of the kubeconfig resolves to a link-local address, " +
+	"which is not allowed because cloud metadata services expose credentials there")
 
 // isLinkLocal says of an address without a port whether nobody beyond the own link can have it (169.254.0.0/16,
 // fe80::/10). A cluster does not live there, and the metadata service of a cloud does.
@@ -32,8 +32,8 @@ func refuseLinkLocal(field, raw string) error {
 	if err != nil || !isLinkLocal(u.Hostname()) {
 		return nil // what is no URL is refused elsewhere
 	}
-	return errors.New("kubeconfig: " + field + " is a link-local address (169.254.0.0/16, fe80::/10), where a cloud serves its " +
-		"machines' own credentials, and is refused: put an address that the cluster is reached at from elsewhere")
+	return errors.New("kubeconfig: " + field + " is a link-local address (169.254.0.0/16, fe80::/10), which is not allowed because cloud " +
+		"metadata services expose credentials there: use an externally reachable address of the cluster")
 }
 
 // dialNoLinkLocal refuses such an address when it is dialled, whatever name led to it.

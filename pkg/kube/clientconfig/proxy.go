@@ -31,7 +31,7 @@ func throughProxy(pool *http.Transport, host string, serverCA []byte, proxyCA st
 		return err
 	}
 	if !plainHost(proxy) {
-		return errors.New("the https proxy (HTTPS_PROXY) has a host name with other characters than ASCII: write the name as DNS has it (xn--...)")
+		return errors.New("the https proxy (HTTPS_PROXY) has a non-ASCII host name: use its Punycode form (xn--...)")
 	}
 	roots, err := proxyRoots(serverCA, proxyCA)
 	if err != nil {
@@ -78,7 +78,7 @@ type ProxyTLSError struct {
 }
 
 func (e *ProxyTLSError) Error() string {
-	return fmt.Sprintf("TLS with the proxy %s (its CA is what %s and the system's roots say): %v", e.Address, EnvProxyCA, e.Err)
+	return fmt.Sprintf("TLS with the proxy %s (verified against %s and the system CAs): %v", e.Address, EnvProxyCA, e.Err)
 }
 
 // Unwrap is what the handshake said.
@@ -94,12 +94,12 @@ func plainHost(proxy *url.URL) bool {
 func proxyOf(pool *http.Transport, host string) (*url.URL, error) {
 	target, err := url.Parse(host)
 	if err != nil {
-		return nil, fmt.Errorf("address %q is no URL", host)
+		return nil, fmt.Errorf("address %q is not a URL", host)
 	}
 	proxy, err := pool.Proxy(&http.Request{URL: target, Header: http.Header{}})
 	if err != nil {
 		// What net/http says repeats the URL, and that may hold a password.
-		return nil, fmt.Errorf("the proxy for %s (HTTPS_PROXY) is no URL such as http://proxy.example.com:3128", target.Host)
+		return nil, fmt.Errorf("the proxy for %s (HTTPS_PROXY) is not a URL such as http://proxy.example.com:3128", target.Host)
 	}
 	return proxy, nil
 }
@@ -115,7 +115,7 @@ func proxyRoots(serverCA []byte, bundle string) (*x509.CertPool, error) {
 		return nil, fmt.Errorf("reading the system's root certificates for the proxy: %w", err)
 	}
 	if strings.TrimSpace(bundle) != "" && !roots.AppendCertsFromPEM([]byte(bundle)) {
-		return nil, fmt.Errorf("%s holds no certificate: it must be PEM, one or more CERTIFICATE blocks", EnvProxyCA)
+		return nil, fmt.Errorf("%s contains no certificate: it must be PEM, one or more CERTIFICATE blocks", EnvProxyCA)
 	}
 	roots.AppendCertsFromPEM(serverCA)
 	return roots, nil
@@ -135,7 +135,7 @@ func refuseProxy(raw string) error {
 			strings.Join(proxySchemes, ", "))
 	}
 	if u.Scheme == "https" && !plainHost(u) {
-		return errors.New("kubeconfig: cluster.proxy-url has a host name with other characters than ASCII: write the name as DNS has it (xn--...)")
+		return errors.New("kubeconfig: cluster.proxy-url has a non-ASCII host name: use its Punycode form (xn--...)")
 	}
 	return nil
 }

@@ -126,7 +126,7 @@ type tooLarge struct {
 }
 
 func (e *tooLarge) Error() string {
-	return fmt.Sprintf("the answer to %s %s is larger than %d bytes, the most that is read from another cluster", e.method, e.path, e.max)
+	return fmt.Sprintf("the response to %s %s is larger than %d bytes, the limit for responses from another cluster", e.method, e.path, e.max)
 }
 
 // RedirectError says that a server answered with a redirect, which is not followed. Where it leads is the server's word:
@@ -139,7 +139,7 @@ type RedirectError struct {
 }
 
 func (e *RedirectError) Error() string {
-	return fmt.Sprintf("the server redirects to another address (%d), which is not followed: name the address of the API server itself", e.Status)
+	return fmt.Sprintf("the server redirects to another address (%d), which is not followed: use the address of the API server itself", e.Status)
 }
 
 // withoutRedirects takes a redirect for an error. No API server sends one; one that is not ours could have this process

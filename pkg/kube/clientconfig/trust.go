@@ -82,7 +82,7 @@ func rootsFor(mode string, ca []byte) (*x509.CertPool, error) {
 		return nil, fmt.Errorf("provided config value for agentTLSMode is none of [%q,%q]: %.40q", TLSStrict, TLSSystemStore, mode)
 	}
 	if len(ca) > 0 && !roots.AppendCertsFromPEM(ca) {
-		return nil, errors.New("the CA holds no certificate: it must be PEM, one or more CERTIFICATE blocks")
+		return nil, errors.New("the CA contains no certificate: it must be PEM, one or more CERTIFICATE blocks")
 	}
 	return roots, nil
 }
@@ -113,10 +113,10 @@ func httpsHost(host string) (string, error) {
 	}
 	parsed, err := url.Parse(host)
 	if err != nil || parsed.Host == "" {
-		return "", errors.New("the API server's address is no URL: it must read https://host[:port][/path]")
+		return "", errors.New("the API server's address is not a URL: expected https://host[:port][/path]")
 	}
 	if parsed.Scheme != "https" {
-		return "", fmt.Errorf("the API server's address has scheme %.20q: only https keeps the credential secret", parsed.Scheme)
+		return "", fmt.Errorf("the API server's address has scheme %.20q: only https is supported, to protect the credential", parsed.Scheme)
 	}
 	return host, nil
 }

@@ -61,7 +61,7 @@ func (d *Downstream) ApplySet(ctx context.Context, setID string, kinds []schema.
 			return fmt.Errorf("apply set %s: %w", setID, err)
 		}
 		if !slices.Contains(kinds, kind) {
-			return fmt.Errorf("apply set %s: kind %s is not among the declared kinds and would never be removed again: declare it", setID, kind)
+			return fmt.Errorf("apply set %s: kind %s is not among the declared kinds and would never be pruned: declare it", setID, kind)
 		}
 		if err := RefuseSecret(obj); err != nil {
 			return fmt.Errorf("apply set %s: %w", setID, err)

@@ -157,7 +157,7 @@ func (h *Hub) checkServed(ctx context.Context) error {
 		case apierrors.IsNotFound(err) || apierrors.IsForbidden(err):
 			missing = append(missing, unservedError(kind, err))
 		default:
-			return fmt.Errorf("listing %s before the start: %w", kind.gvr, err)
+			return fmt.Errorf("listing %s at startup: %w", kind.gvr, err)
 		}
 	}
 	return errors.Join(missing...)
@@ -182,7 +182,7 @@ func unservedError(kind cached, err error) error {
 	name := kind.gvr.GroupResource()
 	switch {
 	case apierrors.IsForbidden(err):
-		return fmt.Errorf("kind %s: this account may not list %s, its role (charts/fleet) has to allow get, list and watch: %w", kind.gvk.Kind, name, err)
+		return fmt.Errorf("kind %s: no permission to list %s; the controller's role (charts/fleet) must allow get, list and watch: %w", kind.gvk.Kind, name, err)
 	case kind.gvk.Group == fleet.SchemeGroupVersion.Group:
 		return fmt.Errorf("kind %s: %s in version %s is not served, install charts/fleet-crd first: %w", kind.gvk.Kind, name, kind.gvk.Version, err)
 	default:
@@ -200,11 +200,11 @@ func (h *Hub) waitSynced(ctx context.Context) error {
 		select {
 		case ok := <-synced:
 			if !ok {
-				return fmt.Errorf("stopped while the caches were filled: %w", ctx.Err())
+				return fmt.Errorf("stopped while waiting for caches to sync: %w", ctx.Err())
 			}
 			return nil
 		case <-ticker.C:
-			logrus.Warnf("Still waiting for the first list of: %s", strings.Join(h.caches.unsynced(), ", "))
+			logrus.Warnf("Still waiting for caches to sync: %s", strings.Join(h.caches.unsynced(), ", "))
 		}
 	}
 }

@@ -119,7 +119,7 @@ func TestStartNamesTheKindsThatMayNotBeListed(t *testing.T) {
 
 	err := hub.Start(kubetest.Context(t))
 
-	assert.ErrorContains(t, err, "kind Lease: this account may not list leases.coordination.k8s.io")
+	assert.ErrorContains(t, err, "kind Lease: no permission to list leases.coordination.k8s.io")
 }
 
 func TestStartStopsWithItsContextWhileItWaits(t *testing.T) {

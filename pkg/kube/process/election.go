@@ -150,7 +150,7 @@ func outcome(ctx context.Context, e Election, lost bool, err error) error {
 		return fmt.Errorf("lease %s/%s: %w", e.Namespace, e.Name, ErrLeadershipLost)
 	case ctx.Err() != nil:
 		if err != nil && !errors.Is(err, context.Canceled) {
-			logrus.Infof("Ended while stopping: %v", err)
+			logrus.Infof("Error during shutdown: %v", err)
 		}
 		return nil
 	}

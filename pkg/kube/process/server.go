@@ -80,7 +80,7 @@ func serve(ctx context.Context, addr string, handler http.Handler, retry time.Du
 	}()
 	logrus.Infof("Serving on %s", listener.Addr())
 	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
-		logrus.Errorf("Serving on %s ended: %v", addr, err)
+		logrus.Errorf("Server on %s stopped: %v", addr, err)
 	}
 	<-ctx.Done()
 	<-stopped

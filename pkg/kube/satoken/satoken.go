@@ -45,7 +45,7 @@ func Mint(ctx context.Context, clients kubernetes.Interface, namespace, account 
 
 // ErrTokenPending says that the API server's controllers have not filled the Secret of a token yet. The event of that
 // Secret tells when they have.
-var ErrTokenPending = errors.New("the API server's controllers have not made the token yet")
+var ErrTokenPending = errors.New("kube-controller-manager has not issued the token yet")
 
 // shortfall is by how much a granted life may miss what was asked for without being shorter: the way of the answer, and
 // clocks that differ.
@@ -96,7 +96,7 @@ func (i Issuer) endless(o Request) (minted Minted, found bool, err error) {
 		return Minted{}, false, fmt.Errorf("reading secret %s/%s: %w", o.Namespace, name, err)
 	}
 	if secret.Type != corev1.SecretTypeServiceAccountToken || secret.Annotations[corev1.ServiceAccountNameKey] != o.Account {
-		return Minted{}, false, fmt.Errorf("secret %s/%s exists and holds no token of account %s: delete it", o.Namespace, name, o.Account)
+		return Minted{}, false, fmt.Errorf("secret %s/%s exists and is not a token for ServiceAccount %s: delete it", o.Namespace, name, o.Account)
 	}
 	token := secret.Data[corev1.ServiceAccountTokenKey]
 	if len(token) == 0 {

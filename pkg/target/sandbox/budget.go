@@ -22,7 +22,7 @@ func (e *budgetError) Error() string { return e.reason }
 func (b *budget) spend(cost int) error {
 	if cost < 0 || cost > b.left {
 		b.left = 0
-		return &budgetError{fmt.Sprintf("the template does more work than one cluster may cause (%d bytes read and made): look for loops, repetitions and long lists", maxWork)}
+		return &budgetError{fmt.Sprintf("the template exceeds the work limit per cluster (%d bytes read and written): check for loops, repetitions and long lists", maxWork)}
 	}
 	b.left -= cost
 	return nil

@@ -184,7 +184,7 @@ func regexReplaceCost(a arguments, size float64) (float64, error) {
 
 func programSize(pattern string) (float64, error) {
 	if len(pattern) > maxPattern {
-		return 0, fmt.Errorf("a regular expression has %d bytes, of at most %d", len(pattern), maxPattern)
+		return 0, fmt.Errorf("a regular expression has %d bytes; the limit is %d", len(pattern), maxPattern)
 	}
 	parsed, err := syntax.Parse(pattern, syntax.Perl)
 	if err != nil {

@@ -71,10 +71,10 @@ func (e *Engine) parse(text string) (*template.Template, error) {
 		return t, nil
 	}
 	if len(text) > MaxText {
-		return nil, fmt.Errorf("the template has %d bytes, of at most %d", len(text), MaxText)
+		return nil, fmt.Errorf("the template has %d bytes; the limit is %d", len(text), MaxText)
 	}
 	if n := strings.Count(text, Left); n > MaxActions {
-		return nil, fmt.Errorf("the template has %d actions, of at most %d", n, MaxActions)
+		return nil, fmt.Errorf("the template has %d actions; the limit is %d", n, MaxActions)
 	}
 	t, err := template.New("values").Delims(Left, Right).Option("missingkey=error").Funcs(e.functions).Parse(text)
 	if err != nil {
@@ -109,7 +109,7 @@ func (o *output) Write(p []byte) (int, error) {
 		return 0, err
 	}
 	if string(p) == noValue {
-		return 0, errors.New("an action gives no value, as index does for a key that is not there: use default to say what stands for it")
+		return 0, errors.New("a template action returned no value, for example index with a missing key: use default to set a fallback")
 	}
 	if o.text.Len()+len(p) > MaxText {
 		return 0, fmt.Errorf("the output is longer than %d bytes", MaxText)

@@ -14,17 +14,17 @@ import (
 
 // Why a function is not to be had.
 const (
-	changes  = "gives another result each time, so that the bundle would be deployed again and again"
-	outside  = "reads what lies outside of the bundle and its cluster"
-	timezone = "depends on the clock and the time zone of the controller, so that the bundle would be deployed again and again"
-	slow     = "is slow on purpose"
+	changes  = "returns a different result each time, so the bundle would be redeployed continuously"
+	outside  = "reads data from outside of the bundle and its cluster"
+	timezone = "depends on the clock and the time zone of the controller, so the bundle would be redeployed continuously"
+	slow     = "is computationally expensive"
 )
 
 // denied are functions of sprig that a template must do without. They stay known, so that the error can say why.
 var denied = map[string]string{
 	"env": outside, "expandenv": outside, "getHostByName": outside,
 	// Sprig has these two no longer; Helm has, and people try them.
-	"include": "belongs to charts", "tpl": "belongs to charts",
+	"include": "is only available in charts", "tpl": "is only available in charts",
 	"now": changes, "ago": timezone, "date": timezone, "date_in_zone": timezone, "dateInZone": timezone,
 	"date_modify": timezone, "dateModify": timezone, "must_date_modify": timezone, "mustDateModify": timezone,
 	"htmlDate": timezone, "htmlDateInZone": timezone, "toDate": timezone, "mustToDate": timezone, "unixEpoch": timezone,
