@@ -96,6 +96,7 @@ func Prepare(in Input) (*Bundle, error) {
 	if err := b.findChart(files, in); err != nil {
 		return nil, err
 	}
+	b.skipManifestsBesideChart(files)
 	if err := annotate(b.Chart, in.Annotations); err != nil {
 		return nil, err
 	}

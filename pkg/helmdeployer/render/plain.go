@@ -76,6 +76,9 @@ func (b *Bundle) readManifest(budget *userfile.Budget, file content.File) error 
 		b.sources[object] = file.Name
 	}
 	b.plain = append(b.plain, objects...)
+	if objectsPerDocument(file.Data) > 1 {
+		b.skipped, b.Warnings = append(b.skipped, file), append(b.Warnings, missingSeparator(file.Name))
+	}
 	if len(skipped) == 0 {
 		return nil
 	}

@@ -144,6 +144,9 @@ func (r *Result) readDocument(budget *userfile.Budget, file, document string) er
 	if err := budget.Check([]byte(document)); err != nil {
 		return err
 	}
+	if objectsPerDocument([]byte(document)) > 1 {
+		r.Warnings = append(r.Warnings, missingSeparator(file))
+	}
 	if isHook, err := r.addHook(file, document); isHook || err != nil {
 		return err
 	}

@@ -1,0 +1,51 @@
+package render
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+
+	"github.com/rancher/fleet/pkg/content"
+	"github.com/rancher/fleet/pkg/userfile"
+)
+
+// Helm and upstream Fleet silently drop the objects that this file looks for. An error would stop bundles that deploy there,
+// so they get a warning.
+
+// objectsPerDocument returns the most objects that start in any one YAML document, judging by unindented keys.
+func objectsPerDocument(data []byte) (most int) {
+	text, _ := userfile.Text(data) // a file that is not text has no objects
+	var kinds, metadata int
+	for line := range bytes.Lines(text) {
+		switch line = bytes.TrimPrefix(line, []byte("\uFEFF")); {
+		case bytes.HasPrefix(line, []byte("---")), bytes.HasPrefix(line, []byte("...")):
+			kinds, metadata = 0, 0
+		case bytes.HasPrefix(line, []byte("kind:")):
+			kinds++
+		case bytes.HasPrefix(line, []byte("metadata:")):
+			metadata++
+		}
+		most = max(most, min(kinds, metadata))
+	}
+	return most
+}
+
+func missingSeparator(file string) string {
+	return fmt.Sprintf("%.120q has several objects in one document, and only the last is deployed: separate them with ---", file)
+}
+
+// skipManifestsBesideChart reports the manifests at the root of a bundle that deploys only a chart.
+func (b *Bundle) skipManifestsBesideChart(files []content.File) {
+	if b.generatedChart || b.kustomize != nil {
+		return
+	}
+	for _, file := range files {
+		if strings.Contains(file.Name, "/") || !isYAML(file.Name) || file.Name == "values.yaml" || objectsPerDocument(file.Data) == 0 {
+			continue
+		}
+		if !Mentions(b.Chart, `"`+file.Name+`"`) { // read with .Files.Get
+			b.skipped = append(b.skipped, file)
+			b.warnf("skipped %.120q: the bundle deploys only its chart; move the file to the chart's templates or to another bundle", file.Name)
+		}
+	}
+}
