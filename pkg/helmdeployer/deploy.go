@@ -168,7 +168,7 @@ func (op *operation) openRecords() (err error) {
 	op.client.Recreate = op.job.helm().Force || (op.job.Options.CorrectDrift != nil && op.job.Options.CorrectDrift.Force)
 	op.client.RecreateClasses, op.client.ShareWithHelm = op.job.Agent, op.job.Agent
 	if !op.job.Agent {
-		op.client.Receivers = op.d.receivers(op.ctx, op.job.Name, handoverDelay)
+		op.client.Receivers = op.d.receivers(op.ctx, op.job.Name)
 	}
 	op.records, err = history.Open(op.ctx, op.identity.Kube.CoreV1().Secrets(op.namespace), op.name, op.d.cfg.Now)
 	if err != nil {

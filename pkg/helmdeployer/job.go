@@ -35,6 +35,8 @@ type Job struct {
 	// Agent says that this is the bundle of the agent itself: it adopts what the import applied, it is deployed by the agent
 	// on nobody's behalf, nothing is waited for that would end the waiting process, and it is never uninstalled.
 	Agent bool
+	// RefusePruning makes Deploy return ErrWouldPrune instead of starting an upgrade that drops objects.
+	RefusePruning bool
 }
 
 // ChartAccess is how the repository of a chart is reached.

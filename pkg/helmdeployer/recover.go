@@ -3,6 +3,7 @@ package helmdeployer
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"helm.sh/helm/v3/pkg/release"
 	"helm.sh/helm/v3/pkg/releaseutil"
@@ -41,7 +42,29 @@ func (op *operation) look() error {
 	if err := op.recover(); err != nil {
 		return err
 	}
+	if err := op.restoreDeployed(revisions); err != nil {
+		return err
+	}
 	return op.findStrays(revisions)
+}
+
+// restoreDeployed marks the newest superseded revision as deployed again if only failed ones follow it. A failed rollback or an
+// interrupted upgrade leaves such a history, and the running release would otherwise be treated as a failed install.
+func (op *operation) restoreDeployed(revisions []*release.Release) error {
+	if op.isNew() || !op.isInstall() {
+		return nil
+	}
+	for _, revision := range slices.Backward(revisions) {
+		if revision.Info.Status != release.StatusSuperseded {
+			continue
+		}
+		if !revision.Info.Deleted.IsZero() { // uninstalled with --keep-history
+			return nil
+		}
+		revision.Info.Status, op.deployed = release.StatusDeployed, revision
+		return op.config.Releases.Update(revision)
+	}
+	return nil
 }
 
 // recover ends an operation that was interrupted: by the end of an agent, of a node, of an API server. Nobody else is at

@@ -46,6 +46,7 @@ func TestTheNextAgentCompletesWhatADeadOneBegan(t *testing.T) {
 		for _, name := range append([]string{"a", "b"}, extra...) {
 			templates["templates/"+name+".yaml"] = configMap(name, value)
 		}
+		templates["templates/mode.yaml"] = configMap("mode", "upgrade-{{ .Release.IsUpgrade }}")
 		return chart("app", templates)
 	}
 	for _, upgrade := range []bool{false, true} {
@@ -70,6 +71,7 @@ func TestTheNextAgentCompletesWhatADeadOneBegan(t *testing.T) {
 				for _, name := range []string{"a", "b", "new"} {
 					assert.Equal(t, map[string]any{"key": "new"}, w.data(name), "died after %d writes", point)
 				}
+				assert.Equal(t, map[string]any{"key": fmt.Sprint("upgrade-", upgrade)}, w.data("mode"), "died after %d writes", point)
 				assert.False(t, w.has("ConfigMap", appNamespace, "dead"), "died after %d writes", point)
 				assert.False(t, w.has("ConfigMap", appNamespace, "old"), "died after %d writes", point)
 				for _, request := range w.Writes() {

@@ -10,7 +10,7 @@ import (
 )
 
 // render renders the bundle for the next revision, and has Helm's storage complete the release that an action creates from it.
-func (op *operation) render() (*render.Result, error) {
+func (op *operation) render(finish *render.Finish) (*render.Result, error) {
 	cfg, err := op.config.RESTClientGetter.ToRESTConfig()
 	if err != nil {
 		return nil, err
@@ -20,7 +20,7 @@ func (op *operation) render() (*render.Result, error) {
 	if !op.isInstall() {
 		in.Previous = op.base()
 	}
-	rendered, err := op.finish().Render(in)
+	rendered, err := finish.Render(in)
 	if err != nil {
 		return nil, err
 	}

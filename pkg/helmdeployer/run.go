@@ -24,7 +24,10 @@ func (op *operation) run() (*release.Release, error) {
 	op.config.Releases.MaxHistory = op.maxHistory()
 	var done *release.Release
 	var err error
-	if op.rendered, err = op.render(); err != nil {
+	if op.rendered, err = op.render(op.finish()); err != nil {
+		return nil, fmt.Errorf("release %s/%s: %w", op.namespace, op.name, err)
+	}
+	if err := op.checkPruning(); err != nil {
 		return nil, fmt.Errorf("release %s/%s: %w", op.namespace, op.name, err)
 	}
 	if err := op.retain(); err != nil {

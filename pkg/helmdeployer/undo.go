@@ -62,7 +62,8 @@ func (op *operation) undo(failure error) error {
 		return failure
 	}
 	op.undone = true
-	if op.deployed != nil { // not the newest superseded revision: a failed rollback gives that status to a failed upgrade
+	op.client.Receivers = nil // only objects that this attempt created are deleted
+	if op.deployed != nil {   // not the newest superseded revision: a failed rollback gives that status to a failed upgrade
 		return op.undoUpgrade(failure, op.deployed)
 	}
 	if op.last == nil && len(op.others) == 0 && !op.adopted {

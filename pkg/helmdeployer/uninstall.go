@@ -32,13 +32,13 @@ func (d *Deployer) Uninstall(ctx context.Context, bundleID string) error {
 			errs = append(errs, d.forget(ctx, release))
 			continue
 		}
-		identity, notes, err := d.uninstall(ctx, release)
+		client, notes, err := d.uninstall(ctx, release)
 		switch {
 		case errors.Is(err, ErrUnproven):
 			unproven, err = errors.Join(unproven, err), nil
-		case err != nil:
+		case err != nil, client.NamespaceInUse(release.Namespace):
 		case notes[deleteNamespaceAnnotation] == "true":
-			err = d.deleteNamespace(ctx, identity, release)
+			err = d.deleteNamespace(ctx, client.Identity(), release)
 		case release.DeleteNamespace:
 			logrus.WithField("release", release.Namespace+"/"+release.Name).
 				Warn("Keeping the release's namespace: the agent cannot verify that it owns the release")
@@ -110,9 +110,9 @@ func (d *Deployer) dropLoaded(release Deployed) {
 }
 
 // uninstall removes a release on behalf of whom it was deployed by. What another release has taken over stays, and so does
-// what the release has not marked. It returns on whose behalf that was. Hooks are run, and the notes of the record returned, only
+// what the release has not marked. It returns the client that it used. Hooks are run, and the notes of the record returned, only
 // where the agent wrote the record; on whose behalf it was deployed it knows then, too. Where only the record says whose the release is, that is ErrUnproven.
-func (d *Deployer) uninstall(ctx context.Context, release Deployed) (identity *cluster.Identity, notes map[string]string, err error) {
+func (d *Deployer) uninstall(ctx context.Context, release Deployed) (client *cluster.Client, notes map[string]string, err error) {
 	end, err := d.turns.take(ctx, release.Namespace, release.Name)
 	if err != nil {
 		return nil, nil, err
@@ -127,7 +127,7 @@ func (d *Deployer) uninstall(ctx context.Context, release Deployed) (identity *c
 	if revision == 0 {
 		owner = Owner{ServiceAccount: release.ServiceAccount}
 	}
-	identity, err = d.onBehalf(ctx, owner)
+	identity, err := d.onBehalf(ctx, owner)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -139,8 +139,8 @@ func (d *Deployer) uninstall(ctx context.Context, release Deployed) (identity *c
 	if !known && d.isStrict() && !d.trusted.isNamed(release) && records.Newest() != nil {
 		return nil, nil, unproven(release)
 	}
-	client := identity.NewClient(ctx, cluster.Release{Namespace: release.Namespace, Name: release.Name}, debug)
-	client.AllowUnknownFields, client.Receivers = true, d.receivers(ctx, release.BundleID, 0)
+	client = identity.NewClient(ctx, cluster.Release{Namespace: release.Namespace, Name: release.Name}, debug)
+	client.AllowUnknownFields, client.Receivers = true, d.receivers(ctx, release.BundleID)
 	if client.Leftovers, err = leftovers(client, records); err != nil {
 		return nil, nil, err
 	}
@@ -155,7 +155,7 @@ func (d *Deployer) uninstall(ctx context.Context, release Deployed) (identity *c
 		return nil, nil, fmt.Errorf("uninstalling release %s/%s: %w", release.Namespace, release.Name, errors.Join(err, client.Trouble()))
 	}
 	d.trusted.drop(release.Namespace, release.Name)
-	return identity, notes, nil
+	return client, notes, nil
 }
 
 // leftovers returns the objects of the deployed revision if a failed one follows it. Helm uninstalls only the newest.

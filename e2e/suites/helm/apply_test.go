@@ -174,3 +174,11 @@ func TestAgentBundleCoexistsWithHelm4(t *testing.T) {
 	helmUpgrade("v4")
 	assert.Equal(t, "chart v4", b.field(deployments, "web", envPath))
 }
+
+func TestNullStorageClassKeepsTheAssignedOne(t *testing.T) {
+	b := newBed(t)
+	b.deploy(b.app(claim))
+	b.edit(volumeClaims, "data", `{"spec":{"storageClassName":"standard"}}`)
+	b.deploy(b.app(claim))
+	assert.Equal(t, "standard", b.field(volumeClaims, "data", "{.spec.storageClassName}"))
+}

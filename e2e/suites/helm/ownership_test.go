@@ -19,7 +19,12 @@ import (
 )
 
 func (b *bed) withPending(jobs ...helmdeployer.Job) context.Context {
-	return helmdeployer.WithPending(b.ctx(), func(context.Context) ([]helmdeployer.Job, error) { return jobs, nil })
+	return helmdeployer.WithPending(b.ctx(), func(_ context.Context, visit func(helmdeployer.Job, error)) error {
+		for _, job := range jobs {
+			visit(job, nil)
+		}
+		return nil
+	})
 }
 
 func TestMovedObjectKeepsItsUID(t *testing.T) {

@@ -121,6 +121,8 @@ type Pace struct {
 	Unwatched, Forbidden time.Duration
 	// SecondLook is the time between two answers of the hub that a BundleDeployment is gone, of which both are needed.
 	SecondLook time.Duration
+	// Handover is how long an upgrade that prunes is postponed.
+	Handover time.Duration
 	// Patience is how long a call of the deployer may wait until another worker takes its place.
 	Patience time.Duration
 	// Spread is the time over which all are looked at after an interruption.
@@ -140,6 +142,7 @@ func (p Pace) withDefaults() Pace {
 		&p.AmendFirst: time.Second, &p.AmendMax: 5 * time.Minute, &p.AmendQuiet: 10 * time.Minute,
 		&p.Unwatched: time.Minute, &p.Forbidden: 2 * time.Minute,
 		&p.SecondLook: time.Second,
+		&p.Handover:   2 * time.Second,
 		&p.Patience:   3 * time.Second,
 		&p.Spread:     5 * time.Second,
 		&p.Stuck:      15 * time.Minute, &p.Drain: 4 * time.Second, &p.Abandon: 10 * time.Second,

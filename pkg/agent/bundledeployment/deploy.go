@@ -2,6 +2,7 @@ package bundledeployment
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -18,9 +19,14 @@ import (
 // deploy installs or upgrades the release.
 func (p *pass) deploy(ctx context.Context) error {
 	var last failure
-	p.memory.about(p.bd.Name, func(n *note) { last = n.failure })
+	var postponed postponement
+	p.memory.about(p.bd.Name, func(n *note) { last, postponed = n.failure, n.postponed })
 	if last.blocks(p.inputs(), p.Clock.Now()) {
 		return p.reportFailure(last)
+	}
+	wasPostponed := postponed.inputs == p.inputs()
+	if wasPostponed && p.Clock.Now().Before(postponed.until) {
+		return p.postpone(postponed.until)
 	}
 	if err := p.mayBegin(p.bd.Spec.Options); err != nil {
 		return err
@@ -29,6 +35,7 @@ func (p *pass) deploy(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	job.RefusePruning = !wasPostponed && !job.Agent
 	p.memory.about(p.bd.Name, func(n *note) { n.due = false })
 	began := p.Clock.Now()
 	var release helmdeployer.Release
@@ -38,6 +45,9 @@ func (p *pass) deploy(ctx context.Context) error {
 			return err
 		})
 	})
+	if errors.Is(err, helmdeployer.ErrWouldPrune) {
+		return p.postpone(began.Add(p.Pace.Handover))
+	}
 	return p.deployEnded(release, err, p.Clock.Since(began))
 }
 
@@ -83,7 +93,7 @@ func (p *pass) deployEnded(release helmdeployer.Release, err error, took time.Du
 	}
 	deployed(&p.status, p.bd.Spec.DeploymentID, release.ID, p.Clock.Now())
 	p.status.ValuesFromHash, p.deployed = p.valuesFromHash, true
-	p.memory.about(p.bd.Name, func(n *note) { n.resumed, n.failure = true, failure{} })
+	p.memory.about(p.bd.Name, func(n *note) { n.resumed, n.failure, n.postponed = true, failure{}, postponement{} })
 	p.contents.drop(manifestOf(p.bd.Spec.DeploymentID))
 	return nil
 }

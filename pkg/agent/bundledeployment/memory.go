@@ -43,6 +43,8 @@ type note struct {
 
 	// failure is the last deployment, if it failed.
 	failure failure
+	// postponed is set once the pending upgrade is known to prune.
+	postponed postponement
 	// correctionErr is why the last drift correction failed.
 	correctionErr error
 	// first is a release that has no revision before it, although its number says so.

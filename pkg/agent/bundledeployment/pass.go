@@ -163,7 +163,7 @@ func (p *pass) dependenciesMet() error {
 
 // failed puts an error where it belongs: into the status, to be tried again, or both.
 func (p *pass) failed(err error) error {
-	if err == nil {
+	if err == nil || errors.Is(err, errPostponed) {
 		return nil
 	}
 	if reported, ok := errors.AsType[*deployError](err); ok {

@@ -2,7 +2,10 @@ package bundledeployment
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
+	"time"
 
 	"github.com/sirupsen/logrus"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -14,36 +17,71 @@ import (
 // withHandover runs a deployment or an uninstall that hands objects over to pending bundles instead of deleting them. Those
 // bundles are requeued afterwards, because they may be backing off from the ownership conflict.
 func (r *Reconciler) withHandover(ctx context.Context, session *attached, name string, call func(context.Context) error) error {
-	var jobs []helmdeployer.Job
-	err := call(helmdeployer.WithPending(ctx, func(ctx context.Context) (_ []helmdeployer.Job, err error) {
-		jobs, err = r.pendingJobs(ctx, session, name)
-		return jobs, err
+	var pending []string
+	err := call(helmdeployer.WithPending(ctx, func(ctx context.Context, visit func(helmdeployer.Job, error)) error {
+		return r.pendingJobs(ctx, session, name, func(job helmdeployer.Job, err error) {
+			pending = append(pending, job.Name)
+			visit(job, err)
+		})
 	}))
 	if err == nil {
-		for _, job := range jobs {
-			r.queue.Add(job.Name)
-		}
+		r.Look(pending...)
 	}
 	return err
 }
 
-// pendingJobs skips a bundle whose own content is unavailable, so that it cannot block pruning for the others. It fails if
-// the hub is unreachable: nothing is deleted in doubt.
-func (r *Reconciler) pendingJobs(ctx context.Context, session *attached, except string) ([]helmdeployer.Job, error) {
-	var jobs []helmdeployer.Job
+// pendingJobs implements helmdeployer.Pending.
+func (r *Reconciler) pendingJobs(ctx context.Context, session *attached, pruning string, visit func(helmdeployer.Job, error)) error {
 	for _, bd := range session.all() {
-		if bd.Name == except || !isPending(bd) || r.Quarantine.IsSuspect(bd.Name) {
+		if bd.Name == pruning || !isPending(bd) || isAgent(bd, session) {
 			continue
 		}
-		other := &pass{Reconciler: r, session: session, bd: bd, status: bd.Status, log: logrus.WithField("bundleDeployment", bd.Namespace+"/"+bd.Name)}
-		job, err := other.job(ctx)
-		if err == nil {
-			jobs = append(jobs, job)
-		} else if _, err := session.Deployment(ctx, bd.Namespace, bd.Name); err != nil && !apierrors.IsNotFound(err) {
-			return nil, err
+		if err := r.visitPending(ctx, session, pruning, bd, visit); err != nil {
+			return err
 		}
 	}
-	return jobs, nil
+	return nil
+}
+
+// visitPending loads a pending bundle for the bundle that prunes. It fails if the hub is unreachable: nothing is deleted in doubt.
+func (r *Reconciler) visitPending(ctx context.Context, session *attached, pruning string, bd *fleet.BundleDeployment, visit func(helmdeployer.Job, error)) error {
+	unavailable := helmdeployer.Job{Name: bd.Name, Options: bd.Spec.Options}
+	done, ok := r.Quarantine.BeginPreview(pruning, bd.Name, bd.Spec.DeploymentID)
+	if !ok {
+		visit(unavailable, errors.New("it may have crashed the agent"))
+		return nil
+	}
+	defer done()
+	other := &pass{Reconciler: r, session: session, bd: bd, status: bd.Status, log: logrus.WithField("bundleDeployment", bd.Namespace+"/"+bd.Name)}
+	job, err := other.job(ctx)
+	if err != nil {
+		if _, err := session.Deployment(ctx, bd.Namespace, bd.Name); err != nil && !apierrors.IsNotFound(err) {
+			return err
+		}
+		job = unavailable
+	}
+	visit(job, err)
+	return nil
+}
+
+// errPostponed ends a reconcile whose deployment is already scheduled and in the status.
+var errPostponed = errors.New("the upgrade is postponed")
+
+// postponement is when an upgrade that prunes may start.
+type postponement struct {
+	inputs inputs
+	until  time.Time
+}
+
+// postpone requeues an upgrade that prunes. Bundles that are changed together reach the agent one by one, and the one that
+// receives an object may come second.
+func (p *pass) postpone(until time.Time) error {
+	p.memory.about(p.bd.Name, func(n *note) { n.due, n.postponed = true, postponement{p.inputs(), until} })
+	// False would put the bundle in state ErrApplied.
+	set(&p.status, fleet.BundleDeploymentConditionDeployed, true,
+		fmt.Sprintf("waiting %s before pruning, in case objects are moving to another bundle", p.Pace.Handover), p.Clock.Now())
+	p.again(p.bd.Name, until.Sub(p.Clock.Now()))
+	return errPostponed
 }
 
 // isPending reports whether a bundle may declare objects that it does not own yet.

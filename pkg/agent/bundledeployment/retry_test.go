@@ -134,12 +134,35 @@ func TestPendingJobs(t *testing.T) {
 	w.put("ready")
 	w.isDeployed("ready")
 	w.eventually("the cache has the status", func() bool { return w.session().get("ready").Status.Ready })
-	jobs, err := w.pendingJobs(t.Context(), w.session(), "app")
-	require.NoError(t, err)
-	require.Len(t, jobs, 1)
-	assert.Equal(t, "paused", jobs[0].Name)
+	loaded := map[string]bool{}
+	visit := func(job helmdeployer.Job, err error) { loaded[job.Name] = err == nil }
+	require.NoError(t, w.pendingJobs(t.Context(), w.session(), "app", visit))
+	assert.Equal(t, map[string]bool{"paused": true, "no-content": false}, loaded)
 
 	w.refuse("get", deployments, unreachable)
-	_, err = w.pendingJobs(t.Context(), w.session(), "app")
-	assert.Error(t, err)
+	assert.Error(t, w.pendingJobs(t.Context(), w.session(), "app", visit))
+}
+
+func TestAnUpgradeThatPrunesIsPostponedWithoutHoldingAWorker(t *testing.T) {
+	w := start(t, func(c *Config) { c.Workers, c.Pace.Handover = 1, time.Hour })
+	w.fail("app", helmdeployer.ErrWouldPrune)
+	w.put("app")
+	w.reports("app", "Deployed", "before pruning")
+	assert.Equal(t, "WaitApplied", w.get("app").Status.Display.State)
+	w.Look("app")
+	w.put("other")
+	w.isDeployed("other")
+	assert.Len(t, w.deployer.jobsOf("app"), 1)
+}
+
+func TestAPostponedUpgradeMayPrune(t *testing.T) {
+	w := start(t, func(c *Config) { c.Pace.Handover = 10 * time.Millisecond })
+	w.fail("app", helmdeployer.ErrWouldPrune)
+	w.put("app")
+	w.eventually("it is retried", func() bool { return len(w.deployer.jobsOf("app")) > 1 })
+	w.fail("app", nil)
+	w.isDeployed("app")
+	jobs := w.deployer.jobsOf("app")
+	assert.True(t, jobs[0].RefusePruning)
+	assert.False(t, jobs[1].RefusePruning)
 }

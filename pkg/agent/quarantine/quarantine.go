@@ -127,9 +127,18 @@ func (t *Tracker) Begin(bundle, version string) (done func(), hold *Hold) {
 	}, nil
 }
 
-// IsSuspect reports whether a bundle was interrupted repeatedly, so that other bundles must not render it.
-func (t *Tracker) IsSuspect(bundle string) bool {
-	return t != nil && read(t.path(bundle)).Interruptions >= isolateAfter
+// BeginPreview marks that one bundle renders a version of another, which may be paused and so never get a marker of its own.
+// It refuses if that was interrupted repeatedly, before the bundle that renders is quarantined in the other's place.
+func (t *Tracker) BeginPreview(by, bundle, version string) (done func(), ok bool) {
+	if t == nil {
+		return func() {}, true
+	}
+	key := by + "/" + bundle
+	if m := read(t.path(key)); m.Version == version && m.Interruptions >= isolateAfter || read(t.path(bundle)).Interruptions >= isolateAfter {
+		return nil, false
+	}
+	done, hold := t.Begin(key, version)
+	return done, hold == nil
 }
 
 // path hashes the name, which may come from a release Secret that anyone wrote.

@@ -103,3 +103,19 @@ func TestAnOOMKillCountsAsACrash(t *testing.T) {
 		assert.Equal(t, want, held(t, Start(t.Context(), "id", pods, "agent", clock), "app").RetryAfter, reason)
 	}
 }
+
+func TestAPausedBundleDoesNotGetAnotherQuarantined(t *testing.T) {
+	restart, _ := restarts(t, true)
+	for range 2 {
+		tracker := restart()
+		begin(t, tracker, "pruning")
+		_, ok := tracker.BeginPreview("pruning", "paused", "v1")
+		require.True(t, ok)
+	}
+	tracker := restart()
+	begin(t, tracker, "pruning")
+	_, ok := tracker.BeginPreview("pruning", "paused", "v1")
+	assert.False(t, ok)
+	_, ok = tracker.BeginPreview("pruning", "paused", "v2")
+	assert.True(t, ok, "a new version is rendered")
+}

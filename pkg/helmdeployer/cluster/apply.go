@@ -4,9 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"golang.org/x/sync/errgroup"
 	"helm.sh/helm/v3/pkg/kube"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/cli-runtime/pkg/resource"
@@ -151,6 +154,9 @@ func (c *Client) replace(info *resource.Info, desired *unstructured.Unstructured
 	if irreplaceable[idOf(info).GroupKind] {
 		return fmt.Errorf("%s is not recreated, although force is set, because its data would be lost: %w", describe(info), shorten(cause))
 	}
+	if err := c.validateNew(info, applicable(desired)); err != nil {
+		return failed("recreating", info, err)
+	}
 	if err := c.deleteObject(info, nil, background); err != nil {
 		return failed("recreating", info, err)
 	}
@@ -158,6 +164,16 @@ func (c *Client) replace(info *resource.Info, desired *unstructured.Unstructured
 		return failed("recreating", info, err)
 	}
 	return failed("recreating", info, c.applyNew(info, applicable(desired)))
+}
+
+// validateNew keeps an object from being deleted for a replacement that is invalid. The API server validates a create request
+// before it notices that the name is taken. Other errors, such as a full quota, may be caused by the existing object.
+func (c *Client) validateNew(info *resource.Info, desired *unstructured.Unstructured) error {
+	_, err := c.identity.resource(info).Create(c.ctx, desired, metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
+	if apierrors.IsInvalid(err) && !strings.Contains(err.Error(), "already allocated") { // a Service's own address or port
+		return err
+	}
+	return nil
 }
 
 func isDefinition(info *resource.Info) bool { return render.IsCRD(objectOf(info)) }

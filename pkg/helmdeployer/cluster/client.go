@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"helm.sh/helm/v3/pkg/chartutil"
@@ -53,6 +54,8 @@ type Client struct {
 	// spared holds the hooks that Delete left in place, which WaitForDelete must not wait for.
 	spared   map[*resource.Info]bool
 	retained map[ObjectID]bool
+	// inUse holds the names of the namespaces that pruning must not delete.
+	inUse    *sync.Map
 	ranHooks bool
 	// troubles are errors that Helm does not pass on.
 	troubles []error
@@ -64,8 +67,12 @@ func (i *Identity) NewClient(ctx context.Context, release Release, log func(stri
 	return &Client{
 		Client: inner, ctx: ctx, identity: i, release: release,
 		defined: map[schema.GroupVersionKind]render.Kind{}, spared: map[*resource.Info]bool{}, retained: map[ObjectID]bool{},
+		inUse: &sync.Map{},
 	}
 }
+
+// Identity returns the ServiceAccount that the client acts as.
+func (c *Client) Identity() *Identity { return c.identity }
 
 var (
 	_ kube.Interface                    = (*Client)(nil)

@@ -3,6 +3,7 @@ package cluster
 import (
 	"encoding/base64"
 	"fmt"
+	"maps"
 
 	"helm.sh/helm/v3/pkg/kube"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -18,6 +19,9 @@ type ObjectID struct {
 	schema.GroupKind
 	Namespace, Name string
 }
+
+// HoldsData reports whether deleting the object also deletes data or other objects.
+func (id ObjectID) HoldsData() bool { return irreplaceable[id.GroupKind] }
 
 // IDOf returns the ID of an object whose namespace is filled in.
 func IDOf(object *unstructured.Unstructured) ObjectID {
@@ -69,8 +73,13 @@ func applicable(declared *unstructured.Unstructured) *unstructured.Unstructured 
 	for _, field := range []string{"managedFields", "resourceVersion", "uid", "creationTimestamp", "generation", "selfLink"} {
 		unstructured.RemoveNestedField(object.Object, "metadata", field)
 	}
-	if IDOf(object).GroupKind == (schema.GroupKind{Kind: "Secret"}) {
+	switch IDOf(object).GroupKind {
+	case schema.GroupKind{Kind: "Secret"}:
 		MergeStringData(object.Object)
+	case schema.GroupKind{Kind: "PersistentVolumeClaim"}:
+		// Charts render an unset storageClassName or volumeName as null. Kubernetes fills them in and refuses to clear them.
+		spec, _ := object.Object["spec"].(map[string]any)
+		maps.DeleteFunc(spec, func(_ string, value any) bool { return value == nil })
 	}
 	return object
 }

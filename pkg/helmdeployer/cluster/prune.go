@@ -4,11 +4,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sirupsen/logrus"
 	"helm.sh/helm/v3/pkg/kube"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/cli-runtime/pkg/resource"
 	"k8s.io/client-go/util/retry"
 
@@ -33,6 +35,7 @@ type Receiver struct {
 
 // DeleteWithPropagationPolicy deletes the objects of a release that is uninstalled.
 func (c *Client) DeleteWithPropagationPolicy(resources kube.ResourceList, policy metav1.DeletionPropagation) (*kube.Result, []error) {
+	c.inUse.Clear() // an atomic install may have pruned before it failed
 	if err := c.removeAll(slices.Concat(resources, c.Leftovers), nil, policy); err != nil {
 		return nil, c.trouble(err)
 	}
@@ -58,12 +61,15 @@ func (c *Client) retainAdopted(original, target kube.ResourceList) {
 
 // prune deletes the objects that original or a failed attempt declared and target does not.
 func (c *Client) prune(original, target kube.ResourceList) error {
+	c.inUse.Clear()
+	c.inUse.Store(c.release.Namespace, true) // it holds the release Secrets
 	return c.removeAll(slices.Concat(original, c.Strays), target, background)
 }
 
 func (c *Client) removeAll(resources, except kube.ResourceList, policy metav1.DeletionPropagation) error {
 	skip := map[ObjectID]bool{}
 	for _, info := range except {
+		c.inUse.Store(info.Namespace, true)
 		skip[idOf(info)] = true
 	}
 	var dropped kube.ResourceList
@@ -73,9 +79,24 @@ func (c *Client) removeAll(resources, except kube.ResourceList, policy metav1.De
 			dropped.Append(info)
 		}
 	}
-	return c.byKind(dropped, func(info *resource.Info) error {
+	remove := func(info *resource.Info) error {
 		return failed("deleting", info, retry.RetryOnConflict(conflictBackoff, func() error { return c.remove(info, policy) }))
-	})
+	}
+	// Namespaces come last, when it is known which of their objects stay.
+	if err := c.byKind(dropped.Filter(func(info *resource.Info) bool { return !isNamespace(info) }), remove); err != nil {
+		return err
+	}
+	return c.byKind(dropped.Filter(isNamespace), remove)
+}
+
+func isNamespace(info *resource.Info) bool {
+	return idOf(info).GroupKind == schema.GroupKind{Kind: "Namespace"}
+}
+
+// NamespaceInUse reports whether the last prune or uninstall left objects in a namespace that a bundle still needs.
+func (c *Client) NamespaceInUse(name string) bool {
+	_, found := c.inUse.Load(name)
+	return found
 }
 
 // remove deletes an object only if its own annotations name this release: anyone who can write Secrets in the release's
@@ -85,21 +106,35 @@ func (c *Client) remove(info *resource.Info, policy metav1.DeletionPropagation) 
 	if live == nil {
 		return err
 	}
-	if ours, _ := c.whose(live); !ours {
+	if ours, others := c.whose(live); !ours {
+		if others {
+			c.inUse.Store(info.Namespace, true)
+		}
 		return nil
 	}
 	if c.retained[idOf(info)] {
-		_, err := c.patchMetadata(c.identity, info, metav1.ObjectMeta{Labels: map[string]string{PruneLabel: "false"}})
-		return err
+		return c.keep(info)
 	}
 	if moved, err := c.handOver(info, live); moved || err != nil {
+		c.inUse.Store(info.Namespace, true)
 		return err
+	}
+	if isNamespace(info) && c.NamespaceInUse(info.Name) {
+		logrus.WithField("release", c.release.Namespace+"/"+c.release.Name).Warnf("Did not prune %s: a bundle still has objects in it", describe(info))
+		return c.keep(info)
 	}
 	if live.GetAnnotations()[kube.ResourcePolicyAnno] == kube.KeepPolicy {
 		return nil
 	}
 	// The precondition protects an object that another release adopts at this moment.
 	return c.deleteObject(info, &metav1.Preconditions{ResourceVersion: new(live.GetResourceVersion())}, policy)
+}
+
+// keep leaves an object on the cluster although no release declares it.
+func (c *Client) keep(info *resource.Info) error {
+	c.inUse.Store(info.Namespace, true)
+	_, err := c.patchMetadata(c.identity, info, metav1.ObjectMeta{Labels: map[string]string{PruneLabel: "false"}})
+	return err
 }
 
 // handOver assigns an object to another bundle that declares it. The receiver's ServiceAccount does the write, so a bundle
