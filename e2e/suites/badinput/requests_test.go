@@ -49,7 +49,7 @@ func requestRows() []requestRow {
 		clientID("a client ID that is a path", "../../kube-system/x"),
 		clientID("a client ID of other scripts", "ed\u0261e"),
 		clientID("a client ID of control characters", "edge\x1b[31m"),
-		labels("256 labels", many, "may have 64"),
+		labels("256 labels", many, "the limit is 64"),
 		labels("a label that is none", map[string]string{"not a label": "v"}, "not a label"),
 		labels("a value that is none", map[string]string{"env": "not valid!"}, "[env]"),
 		labels("a value that is too long", map[string]string{"env": strings.Repeat("x", 252)}, "[env]"),

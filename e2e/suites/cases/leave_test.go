@@ -211,7 +211,7 @@ func TestAnAgentThatComesTooLateRemovesNothing(t *testing.T) {
 
 	late := l.agent(t, l.at, "agent-1")
 	await(t, "the agent hears that it is refused", func(context.Context) (bool, string, error) {
-		return strings.Contains(late.Tail(200), "refuse"), late.Tail(5), nil
+		return strings.Contains(late.Tail(200), "reason=CredentialRefused"), late.Tail(5), nil
 	})
 	l.keeps(t, before)
 }

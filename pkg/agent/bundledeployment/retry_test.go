@@ -28,11 +28,11 @@ func (w *world) reports(name, condition, text string) {
 func TestDisruptiveFailuresBackOffToOneAttemptAnHour(t *testing.T) {
 	pace, now, in := Pace{}.withDefaults(), time.Unix(1000, 0), inputs{deploymentID: "one"}
 	var f failure
-	for _, seconds := range []time.Duration{15, 60, 240, 960, 3600, 3600} {
+	for _, seconds := range []int{15, 60, 240, 960, 3600, 3600} {
 		f = f.next(in, temporary, now, pace) // another error in between does not reset the delay
 		assert.False(t, f.blocks(in, now))
 		f = f.next(in, disruptive, now, pace)
-		now = now.Add(seconds * time.Second)
+		now = now.Add(time.Duration(seconds) * time.Second)
 		assert.True(t, f.blocks(in, now.Add(-time.Second)))
 		assert.False(t, f.blocks(in, now))
 	}

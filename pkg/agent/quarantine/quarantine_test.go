@@ -64,10 +64,10 @@ func TestKillsDelayABundleOnlyBriefly(t *testing.T) {
 	for range 3 {
 		begin(t, restart(), "app")
 	}
-	for _, seconds := range []time.Duration{5, 20, 80, 320, 1280, 3600, 3600} {
+	for _, seconds := range []int{5, 20, 80, 320, 1280, 3600, 3600} {
 		tracker := restart()
-		require.Equal(t, seconds*time.Second, held(t, tracker, "app").RetryAfter)
-		clock.Step(seconds * time.Second)
+		require.Equal(t, time.Duration(seconds)*time.Second, held(t, tracker, "app").RetryAfter)
+		clock.Step(time.Duration(seconds) * time.Second)
 		begin(t, tracker, "app")
 	}
 }
