@@ -25,6 +25,11 @@ func TestANewCAOfTheDownstreamClusterDoesNotTouchItsAgent(t *testing.T) {
 	c := b.manage(t, "t02", map[string][]byte{"value": b.kubeconfig(t, down.URL(), down.CA())})
 	c.start(t)
 	was := c.joins(t)
+	// Adoption annotates the Deployment, which increments its generation.
+	await(t, "the agent's bundle to adopt its Deployment", func(ctx context.Context) (bool, string, error) {
+		found, err := c.edge.Kube.AppsV1().Deployments(c.agents).Get(ctx, names.AgentDeployment, metav1.GetOptions{})
+		return err == nil && found.Annotations["meta.helm.sh/release-name"] != "", "not adopted", err
+	})
 	record, deployment := c.record(t), c.deployment(t)
 
 	require.NoError(t, down.SwapCA())
