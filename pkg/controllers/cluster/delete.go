@@ -314,6 +314,7 @@ func (h *handler) removable(cluster *fleet.Cluster, namespace string) ([]*fleet.
 		return nil, fmt.Errorf("listing BundleDeployments in %s: %w", namespace, err)
 	}
 	if found := slices.DeleteFunc(slices.Clone(cached), isAgent); len(found) > 0 {
+		slices.SortFunc(found, func(a, b *fleet.BundleDeployment) int { return strings.Compare(a.Name, b.Name) })
 		return found, nil
 	}
 	live, err := h.Deployments.List(namespace, metav1.ListOptions{})
