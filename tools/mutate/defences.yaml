@@ -432,7 +432,7 @@
 
 - name: an agent that says for ever that it removes bundles keeps its access no longer than that is waited for
   attacks: [10]
-  file: pkg/controllers/cluster/delete.go
+  file: pkg/controllers/cluster/uninstall.go
   find: 'case begun && !in.now.Before(ends):'
   replace: 'case false:'
 
@@ -450,13 +450,13 @@
 
 - name: nothing is removed from the clusters of a kind that is deleted
   attacks: [20]
-  file: pkg/controllers/cluster/delete.go
+  file: pkg/controllers/cluster/uninstall.go
   find: 'if definition == nil || definition.DeletionTimestamp != nil {'
   replace: 'if definition == nil {'
 
 - name: what is removed from a cluster is asked for live
   attacks: [20]
-  file: pkg/controllers/cluster/delete.go
+  file: pkg/controllers/cluster/uninstall.go
   find: 'err != nil || !still {'
   replace: 'err != nil || (false && !still) {'
 
