@@ -43,7 +43,7 @@ type Generator[T generic.RuntimeMetaObject, O, S any] struct {
 	// Apply, if set, is called instead of Set.Apply, even without objects. It adds the steps that cannot be declared,
 	// such as minting a token, and records their results in the observed state.
 	Apply func(observed O, objs []runtime.Object) error
-	// Failed, if set, reports an error of Generate or of the apply. The generated status is not written in that case.
+	// Failed, if set, reports an error of the first Generate or of the apply, instead of the generated status.
 	Failed func(observed O, status *S, err error)
 	// Recent, if set, records the status write, for controllers that must not act on an older cached owner.
 	Recent *kube.Recent[T]
@@ -81,9 +81,10 @@ func (g Generator[T, O, S]) Reconcile(ctx context.Context, owner T) error {
 	if err = g.apply(ctx, owner, observed); errors.Is(err, Keep) {
 		return nil
 	}
+	var generateErr error
 	updated, statusErr := kube.UpdateStatusOf(g.Owners, owner, g.Status, func(status *S) {
 		if err == nil {
-			_, *status, _ = g.Generate(observed, *status) // its error was handled in the first run
+			generateErr = g.generateStatus(observed, status)
 		} else if g.Failed != nil {
 			g.Failed(observed, status, err)
 		}
@@ -91,7 +92,23 @@ func (g Generator[T, O, S]) Reconcile(ctx context.Context, owner T) error {
 	if g.Recent != nil && !reflect.ValueOf(updated).IsNil() {
 		g.Recent.Wrote(updated)
 	}
-	return errors.Join(err, statusErr)
+	return errors.Join(err, generateErr, statusErr)
+}
+
+// generateStatus runs Generate after the apply, which may have changed the observed state. An error or Keep leaves the
+// status as it is.
+func (g Generator[T, O, S]) generateStatus(observed O, status *S) error {
+	// Generate may change conditions in place before it fails, and only an owner can be deep-copied.
+	holder := newOwner[T]()
+	*g.Status(holder) = *status
+	_, generated, err := g.Generate(observed, *g.Status(holder.DeepCopyObject().(T)))
+	switch {
+	case err == nil, errors.Is(err, ErrPrune):
+		*status = generated
+	case !errors.Is(err, Keep):
+		return err
+	}
+	return nil
 }
 
 func (g Generator[T, O, S]) apply(ctx context.Context, owner T, observed O) error {
@@ -111,9 +128,13 @@ func (g Generator[T, O, S]) apply(ctx context.Context, owner T, observed O) erro
 }
 
 func (g Generator[T, O, S]) prune(ctx context.Context, namespace, name string) error {
-	kind, err := gvk.Get(reflect.New(reflect.TypeFor[T]().Elem()).Interface().(T))
+	kind, err := gvk.Get(newOwner[T]())
 	if err != nil {
 		return err
 	}
 	return g.Set.Remove(ctx, kind, namespace, name)
+}
+
+func newOwner[T generic.RuntimeMetaObject]() T {
+	return reflect.New(reflect.TypeFor[T]().Elem()).Interface().(T)
 }

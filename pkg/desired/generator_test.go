@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/rancher/wrangler/v3/pkg/apply"
+	"github.com/rancher/wrangler/v3/pkg/genericcondition"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"k8s.io/apimachinery/pkg/api/validation"
@@ -92,4 +93,29 @@ func TestGeneratorPrunesOnlyAfterAConfirmedDeletion(t *testing.T) {
 	_, err = g.Handler(w.ctx())("ws/edge", nil)
 	require.NoError(t, err)
 	assert.Empty(t, w.server.Names("Bundle"))
+}
+
+func TestGeneratorKeepsTheStatusIfGenerateFailsAfterTheApply(t *testing.T) {
+	for result, want := range map[error]error{assert.AnError: assert.AnError, Keep: nil} {
+		w, g, owner := newGenerator(t, nil, nil)
+		owner, err := kube.UpdateStatusOf(g.Owners, owner, g.Status, func(status *fleet.ClusterStatus) {
+			status.Conditions = []genericcondition.GenericCondition{{Type: "Ready", Status: "True"}}
+		})
+		require.NoError(t, err)
+		var failure error
+		g.Apply = func(*fleet.Cluster, []runtime.Object) error {
+			failure = result
+			return nil
+		}
+		g.Generate = func(_ *fleet.Cluster, status fleet.ClusterStatus) ([]runtime.Object, fleet.ClusterStatus, error) {
+			status.Conditions[0].Status = "False"
+			return nil, fleet.ClusterStatus{}, failure
+		}
+
+		assert.ErrorIs(t, g.Reconcile(w.ctx(), owner), want)
+
+		live, err := g.Owners.Get("ws", "edge", metav1.GetOptions{})
+		require.NoError(t, err)
+		assert.Equal(t, owner.Status, live.Status)
+	}
 }
