@@ -76,7 +76,7 @@ func (c *Client) Identity() *Identity { return c.identity }
 
 var (
 	_ kube.Interface                    = (*Client)(nil)
-	_ kube.InterfaceLogs                = (*Client)(nil)
+	_ kube.InterfaceLogs                = Client{} // released API: the value has these methods too
 	_ kube.InterfaceExt                 = (*Client)(nil)
 	_ kube.InterfaceThreeWayMerge       = (*Client)(nil)
 	_ kube.InterfaceDeletionPropagation = (*Client)(nil)

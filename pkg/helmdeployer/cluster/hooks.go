@@ -95,12 +95,12 @@ func (c *Client) Delete(resources kube.ResourceList) (*kube.Result, []error) {
 }
 
 // GetPodList lists the Pods of a hook that has a log policy.
-func (c *Client) GetPodList(namespace string, options metav1.ListOptions) (*corev1.PodList, error) {
+func (c Client) GetPodList(namespace string, options metav1.ListOptions) (*corev1.PodList, error) {
 	return c.identity.Kube.CoreV1().Pods(cmp.Or(c.release.Force, namespace)).List(c.ctx, options)
 }
 
 // OutputContainerLogsForPodList copies the logs of a hook's Pods to our log. A log that cannot be read does not fail the hook.
-func (c *Client) OutputContainerLogsForPodList(pods *corev1.PodList, _ string, _ func(namespace, pod, container string) io.Writer) error {
+func (c Client) OutputContainerLogsForPodList(pods *corev1.PodList, _ string, _ func(namespace, pod, container string) io.Writer) error {
 	for _, pod := range pods.Items {
 		for _, container := range pod.Spec.Containers {
 			log := logrus.WithFields(logrus.Fields{"release": c.release.Namespace + "/" + c.release.Name, "pod": pod.Name, "container": container.Name})
