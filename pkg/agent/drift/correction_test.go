@@ -1,6 +1,7 @@
 package drift
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -39,5 +40,19 @@ func TestScaleToZeroIsDriftUnlessByKEDA(t *testing.T) {
 			desired: workload + "metadata: {name: a}\nspec: {replicas: 2}",
 			live:    workload + "metadata: {name: a, namespace: default, managedFields: [{manager: " + manager + ", subresource: scale}]}\nspec: {replicas: 0}",
 		}.patchOf(t), manager)
+	}
+}
+
+func TestCorrectionLeavesReplicasToAnActiveAutoscaler(t *testing.T) {
+	const (
+		workload   = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: a, namespace: default}\nspec: {replicas: %d}"
+		autoscaler = "\n---\napiVersion: autoscaling/v2\nkind: HorizontalPodAutoscaler\nmetadata: {name: a}\n" +
+			"spec: {minReplicas: 2, maxReplicas: 5, scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: a}}"
+	)
+	for replicas, want := range map[int]int64{0: 3, 1: 1, 4: 4, 6: 6} {
+		declared, live := objects(t, fmt.Sprintf(workload, 3)+autoscaler), ours(objects(t, fmt.Sprintf(workload, replicas)))
+		found := Status(Input{Wanted: Wanted{Hash: ourHash, Namespace: "default", Objects: declared}, Live: live, Scope: scope})
+		got, _ := whole(found.Correction.Desired(declared[0], live[0]).Object, "spec", "replicas")
+		assert.Equal(t, want, got, "%d live replicas", replicas)
 	}
 }

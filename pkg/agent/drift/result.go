@@ -48,6 +48,7 @@ type Observation struct {
 	// NotReady says why the object is not ready, nil if it is.
 	NotReady *summary.Summary
 
+	// replicasDrifted is set if drift correction should restore spec.replicas.
 	replicasDrifted bool
 }
 

@@ -48,6 +48,14 @@ func (s span) holds(live map[string]any) bool {
 	return ok && s.min <= count && count <= s.max
 }
 
+// autoscaled reports whether an autoscaler controls a workload's replicas. It returns any count to its range except zero,
+// which disables it.
+func (p *Plan) autoscaled(key Key, live *unstructured.Unstructured) bool {
+	_, targeted := p.scaled[key]
+	count, _ := whole(live.Object, "spec", "replicas")
+	return targeted && count > 0
+}
+
 // whole is a field that is a whole number, however it was decoded.
 func whole(object map[string]any, path ...string) (int64, bool) {
 	value, found, err := unstructured.NestedFieldNoCopy(object, path...)
@@ -78,7 +86,7 @@ func scaledByKEDA(live *unstructured.Unstructured) bool {
 
 var autoscalerKind = schema.GroupVersionKind{Group: "autoscaling", Version: "v2", Kind: "HorizontalPodAutoscaler"}
 
-// findAutoscalers adds the autoscalers of a namespace to the plan, whoever created them. It lists them once per reading.
+// findAutoscalers adds all autoscalers of a namespace to the plan. It lists them once per reading.
 func (r *reading) findAutoscalers(ctx context.Context, namespace string) error {
 	if namespace == "" || slices.Contains(r.searched, namespace) {
 		return nil
