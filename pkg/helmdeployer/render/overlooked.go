@@ -3,7 +3,8 @@ package render
 import (
 	"bytes"
 	"fmt"
-	"strings"
+	"path"
+	"slices"
 
 	"github.com/rancher/fleet/pkg/content"
 	"github.com/rancher/fleet/pkg/userfile"
@@ -34,18 +35,36 @@ func missingSeparator(file string) string {
 	return fmt.Sprintf("%.120q has several objects in one document, and only the last is deployed: separate them with ---", file)
 }
 
-// skipManifestsBesideChart reports the manifests at the root of a bundle that deploys only a chart.
+// skipManifestsBesideChart reports the manifests of a bundle that deploys only a chart.
 func (b *Bundle) skipManifestsBesideChart(files []content.File) {
 	if b.generatedChart || b.kustomize != nil {
 		return
 	}
+	used := b.foldersInUse(files)
 	for _, file := range files {
-		if strings.Contains(file.Name, "/") || !isYAML(file.Name) || file.Name == "values.yaml" || objectsPerDocument(file.Data) == 0 {
+		if isBelow(file.Name, used) || !isYAML(file.Name) || file.Name == "values.yaml" || objectsPerDocument(file.Data) == 0 {
 			continue
 		}
 		if !Mentions(b.Chart, `"`+file.Name+`"`) { // read with .Files.Get
 			b.skipped = append(b.skipped, file)
-			b.warnf("skipped %.120q: the bundle deploys only its chart; move the file to the chart's templates or to another bundle", file.Name)
+			b.warnf("skipped %.120q: the bundle deploys only its chart; move the file to the chart's templates or to another bundle, or list it in .fleetignore", file.Name)
 		}
 	}
+}
+
+// foldersInUse returns the subfolders that belong to a chart, a kustomization, an overlay or another bundle. Other targets
+// may deploy them even if this one does not.
+func (b *Bundle) foldersInUse(files []content.File) []string {
+	folders := slices.Concat(nestedFolders(files))
+	_, chartAtRoot := chartFolder(files, nil)
+	if chartAtRoot {
+		folders = append(folders, "templates/", "crds/", "charts/")
+	}
+	readsAnyFolder := chartAtRoot && Mentions(b.Chart, ".Files") // with a glob or a computed name
+	for _, file := range files {
+		if folder, name := path.Split(file.Name); folder != "" && (readsAnyFolder || isKustomization(name)) && !isBelow(folder, folders) {
+			folders = append(folders, folder)
+		}
+	}
+	return folders
 }

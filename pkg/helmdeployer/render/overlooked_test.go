@@ -4,7 +4,10 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"helm.sh/helm/v3/pkg/chartutil"
 
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/content"
 )
 
@@ -20,6 +23,10 @@ func TestOverlookedObjectsAreReported(t *testing.T) {
 		"in a template":     {[]content.File{metadata, file("templates/a.yaml", a+b)}, `"c/templates/a.yaml" has several objects`},
 		"beside a chart":    {[]content.File{metadata, file("b.yaml", b)}, `skipped "b.yaml"`},
 		"read by the chart": {[]content.File{metadata, file("b.yaml", b), file("templates/a.yaml", `{{ .Files.Get "b.yaml" }}`)}, ""},
+		"in a subfolder":    {[]content.File{metadata, file("extra/b.yaml", b)}, `skipped "extra/b.yaml"`},
+		"read with a glob":  {[]content.File{metadata, file("extra/b.yaml", b), file("templates/a.yaml", `{{ range .Files.Glob "*/*" }}{{ toString . }}{{ end }}`)}, ""},
+		"nested bundle":     {[]content.File{metadata, file("extra/b.yaml", b), file("extra/fleet.yaml", "")}, ""},
+		"kustomization":     {[]content.File{metadata, file("prod/b.yaml", b), file("prod/kustomization.yaml", "")}, ""},
 		"values file":       {[]content.File{metadata, file("prod.yaml", "kind: DaemonSet\n")}, ""},
 	} {
 		result, _ := nextRevision(t, nil, test.files...)
@@ -29,4 +36,20 @@ func TestOverlookedObjectsAreReported(t *testing.T) {
 			assert.Contains(t, result.Warnings[0], test.want, name)
 		}
 	}
+}
+
+func TestManifestsBesideAChartFolderAreReportedAndNotPruned(t *testing.T) {
+	extra := file("extra/b.yaml", configMap("b", "x"))
+	_, previous := nextRevision(t, nil, extra)
+	bundle, err := Prepare(Input{
+		Name: "app", Options: fleet.BundleDeploymentOptions{Helm: &fleet.HelmOptions{Chart: "chart"}},
+		Files: []content.File{extra, file("chart/Chart.yaml", "{apiVersion: v2, name: c, version: 1.0.0}"), file("chart/templates/a.yaml", configMap("a", "x"))},
+	})
+	require.NoError(t, err)
+	finish := &Finish{Bundle: bundle, Namespace: "apps", Scopes: kinds{}}
+	result, err := finish.Render(Context{Capabilities: chartutil.DefaultCapabilities, Previous: previous})
+	require.NoError(t, err)
+	require.Len(t, result.Warnings, 2)
+	assert.Contains(t, result.Warnings[0], "did not prune")
+	assert.Contains(t, result.Warnings[1], `skipped "extra/b.yaml"`)
 }
