@@ -41,15 +41,9 @@ func load(kubeconfig, context string) (*rest.Config, error) {
 		}
 		return cfg, nil
 	}
-	if err := checkFiles(kubeconfig); err != nil {
-		return nil, err
-	}
-	raw, err := clientcmd.LoadFromFile(kubeconfig)
+	raw, err := loadFile(kubeconfig)
 	if err != nil {
-		return nil, fmt.Errorf("kubeconfig %s: %w", kubeconfig, err)
-	}
-	if err := clientcmd.ResolveLocalPaths(raw); err != nil {
-		return nil, fmt.Errorf("kubeconfig %s: %w", kubeconfig, err)
+		return nil, err
 	}
 	cfg, err := clientcmd.NewNonInteractiveClientConfig(*raw, context, &clientcmd.ConfigOverrides{}, nil).ClientConfig()
 	if err != nil {

@@ -1,8 +1,12 @@
 package clientconfig
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"os"
+	"path/filepath"
+	"sync"
 
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
@@ -17,30 +21,73 @@ type checkedRules struct {
 
 // Load implements clientcmd.ClientConfigLoader.
 func (r checkedRules) Load() (*clientcmdapi.Config, error) {
-	if err := checkFiles(r.GetLoadingPrecedence()...); err != nil {
+	paths := r.GetLoadingPrecedence()
+	if len(paths) == 1 && isPipe(paths[0]) {
+		return loadFile(paths[0])
+	}
+	if err := checkFiles(paths...); err != nil {
 		return nil, err
 	}
 	return r.ClientConfigLoadingRules.Load()
 }
 
 // checkFiles applies the YAML size limits to kubeconfig files before client-go parses them. Missing and unreadable files are
-// left to client-go, and so are pipes, which can be read only once.
+// left to client-go, and so is a pipe among several files, because client-go must read it to merge them.
 func checkFiles(paths ...string) error {
 	for _, path := range paths {
-		info, err := os.Stat(path)
-		if err != nil || !info.Mode().IsRegular() {
+		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 			continue
 		}
-		if info.Size() > userfile.MaxSize {
-			return fmt.Errorf("kubeconfig %s: %w: more than %d MiB", path, userfile.ErrTooLarge, userfile.MaxSize>>20)
-		}
-		data, err := os.ReadFile(path)
-		if err != nil {
-			continue
-		}
-		if err := userfile.Check(data); err != nil {
+		if _, err := readChecked(path); err != nil && !errors.As(err, new(*os.PathError)) {
 			return fmt.Errorf("kubeconfig %s: %w", path, err)
 		}
 	}
 	return nil
+}
+
+// pipes maps the path of a pipe to a function that returns its content. A pipe can be read only once, but a command loads
+// its kubeconfig for the connection and again for the namespace.
+var pipes sync.Map
+
+func isPipe(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode()&os.ModeNamedPipe != 0
+}
+
+// loadFile loads one kubeconfig from a file or a pipe, within the size limits.
+func loadFile(path string) (*clientcmdapi.Config, error) {
+	read := func() ([]byte, error) { return readChecked(path) }
+	if isPipe(path) {
+		once, _ := pipes.LoadOrStore(path, sync.OnceValues(read))
+		read = once.(func() ([]byte, error))
+	}
+	data, err := read()
+	if err != nil {
+		return nil, fmt.Errorf("kubeconfig %s: %w", path, err)
+	}
+	config, err := clientcmd.Load(data)
+	if err != nil {
+		return nil, fmt.Errorf("kubeconfig %s: %w", path, err)
+	}
+	folder, err := filepath.Abs(filepath.Dir(path))
+	if err != nil {
+		return nil, fmt.Errorf("kubeconfig %s: %w", path, err)
+	}
+	return config, clientcmd.ResolvePaths(clientcmd.GetConfigFileReferences(config), folder)
+}
+
+func readChecked(path string) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = file.Close() }()
+	data, err := io.ReadAll(io.LimitReader(file, userfile.MaxSize+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(data) > userfile.MaxSize {
+		return nil, fmt.Errorf("%w: more than %d MiB", userfile.ErrTooLarge, userfile.MaxSize>>20)
+	}
+	return data, userfile.Check(data)
 }
