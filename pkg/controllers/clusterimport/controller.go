@@ -74,7 +74,7 @@ type handler struct {
 
 	// recent are the Clusters as this controller wrote them last. A decision on an older one would import a second time.
 	recent *kube.Recent[*fleet.Cluster]
-	// timeout is importTimeout unless a test says otherwise.
+	// timeout is importTimeout, except in tests.
 	timeout time.Duration
 }
 

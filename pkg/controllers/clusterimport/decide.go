@@ -81,7 +81,7 @@ type facts struct {
 	now          time.Time
 	// touch is the hub's own: what an agent tried while it was lost, the hub could not answer.
 	touch process.Connectivity
-	// lifetimes is what ends some day, nil where that cannot be told.
+	// lifetimes holds the expiry dates, or nil if they are unknown.
 	lifetimes *expiry.ClusterLifetimes
 }
 

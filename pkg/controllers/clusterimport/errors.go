@@ -24,7 +24,7 @@ import (
 	"github.com/rancher/fleet/pkg/safetext"
 )
 
-// importError is a failed step of an import, as a condition tells it.
+// importError is a failed step of an import, with the reason for condition Imported.
 type importError struct {
 	reason string
 	err    error
@@ -35,7 +35,7 @@ type importError struct {
 func (t *importError) Error() string { return t.err.Error() }
 func (t *importError) Unwrap() error { return t.err }
 
-// hubError marks an error of this hub's own API server, which else would be explained as the other cluster's.
+// hubError wraps an error of the hub's API server, so that it is not attributed to the downstream cluster.
 func hubError(err error) error {
 	var known *importError
 	if err == nil || errors.As(err, &known) {
@@ -85,7 +85,7 @@ func unreachable(secret, text string) string {
 		"server in the kubeconfig (address, firewall, proxy), or correct the kubeconfig; %s", secret, text, triedAgain)
 }
 
-// reportFailure reports a failure, and returns it with what a foreign cluster said bounded, as it goes into the log as well.
+// reportFailure sets condition Imported, and returns the error with the downstream cluster's text shortened for the log.
 func (h *handler) reportFailure(ctx context.Context, f facts, done action, err error) error {
 	if err == nil {
 		return nil

@@ -10,8 +10,8 @@ import (
 	"github.com/rancher/fleet/pkg/registration"
 )
 
-// lifetimesOf is how long what the kubeconfig secret holds is good, and the hub's CA. Nil says that it cannot be told: without
-// a secret what was known stays, since it may be made anew at this moment.
+// lifetimesOf returns the lifetimes of the kubeconfig and the hub's CA. Nil keeps the known dates, because a missing Secret
+// may be about to be recreated.
 func lifetimesOf(f facts) *expiry.ClusterLifetimes {
 	if f.secret == nil || registration.IsSkipped(f.cluster) {
 		return nil
@@ -20,7 +20,7 @@ func lifetimesOf(f facts) *expiry.ClusterLifetimes {
 	return &lifetimes
 }
 
-// setExpiryDates brings the ends in a status in line. The heartbeats' controller writes the rest of status.credential.
+// setExpiryDates updates the expiry dates. The heartbeat controller writes the rest of status.credential.
 func setExpiryDates(status *fleet.ClusterStatus, f facts) {
 	switch {
 	case f.lifetimes != nil:

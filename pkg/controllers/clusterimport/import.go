@@ -22,10 +22,10 @@ import (
 	"github.com/rancher/fleet/pkg/registration"
 )
 
-// staleCacheDelay is after what time a cluster is looked at again of which the cache did not show yet what was written.
+// staleCacheDelay is when a Cluster is requeued if the cache lacks this controller's last write.
 const staleCacheDelay = 500 * time.Millisecond
 
-// errTimeout is why the work of one look ended.
+// errTimeout is the cause of a reconcile that exceeded importTimeout.
 var errTimeout = errors.New("the import timed out")
 
 // state is the observed state of a Cluster, with the plan for it. apply updates the plan with what it finds downstream.
@@ -183,7 +183,7 @@ func (h *handler) install(ctx context.Context, d *clientfactory.Downstream, s *s
 		return hubError(err)
 	}
 	if bootstrap == nil {
-		return h.awaitToken(s) // an event of the token brings the cluster back
+		return h.awaitToken(s) // an event of the token requeues the Cluster
 	}
 	found, err := h.visit(ctx, d, f)
 	if err != nil {

@@ -51,7 +51,7 @@ func replaces(f facts, s site) string {
 	return ""
 }
 
-// errConflict says that somebody else wrote to the Cluster first; the next try sees what.
+// errConflict means that another writer updated the Cluster first. The retry reads the new version.
 var errConflict = errors.New("the Cluster was modified concurrently")
 
 // errGone ends an import whose Cluster went meanwhile.

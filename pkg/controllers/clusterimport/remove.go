@@ -157,9 +157,9 @@ func (h *handler) teardown(ctx context.Context, d *clientfactory.Downstream, f f
 }
 
 var (
-	// errNotOwner ends a removal: the namespace is another's meanwhile.
+	// errNotOwner stops a removal, because the namespace now has another owner.
 	errNotOwner = errors.New("the namespace has a different owner")
-	// errOwnerChanged has a removal begin anew: the mark is not what it was, and is nobody else's.
+	// errOwnerChanged restarts a removal: the owner annotation changed, but names no other owner.
 	errOwnerChanged = errors.New("its owner annotation changed while the agent was being removed")
 )
 

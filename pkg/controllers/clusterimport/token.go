@@ -56,7 +56,7 @@ func spent(token *fleet.ClusterRegistrationToken, f facts, p plan) bool {
 	return p.fresh && string(token.UID) == f.record.TokenUID || ends(token, f)
 }
 
-// replacesToken says that an import begins with taking away what the one before gave the agent.
+// replacesToken reports whether an import first revokes the token of the previous one.
 func (h *handler) replacesToken(f facts, p plan) bool {
 	token, err := h.Tokens.Cache().Get(f.cluster.Namespace, names.ImportToken(f.cluster.Name))
 	return err == nil && token.DeletionTimestamp == nil && ownedBy(token, f.cluster) && spent(token, f, p)
@@ -113,7 +113,7 @@ func (h *handler) readValues(f facts, p plan, token *fleet.ClusterRegistrationTo
 	return &bootstrap, token, nil
 }
 
-// tokenNotReady is why a token is not ready, and its reason, both empty where it is, or was not yet looked at.
+// tokenNotReady returns why a token is not ready. Both results are empty if it is ready or not reconciled yet.
 func tokenNotReady(token *fleet.ClusterRegistrationToken) (reason, message string) {
 	ready := conditions.GetCondition(token.Status.Conditions, fleet.TokenConditionReady)
 	if ready == nil || ready.Status != corev1.ConditionFalse {

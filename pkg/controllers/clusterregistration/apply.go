@@ -126,7 +126,7 @@ func (h *handler) writePin(cluster *fleet.Cluster, pin registration.Pin) error {
 	return nil
 }
 
-// cleanUpAfterUse is for a credential that is in use: what carried it goes, and what older requests of this cluster had.
+// cleanUpAfterUse deletes the Secret that delivered a credential once it is in use, and revokes the cluster's older grants.
 func (h *handler) cleanUpAfterUse(in input, d decision) error {
 	r := in.request
 	if err := h.minter.discard(r); err != nil {

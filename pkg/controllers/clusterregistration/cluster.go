@@ -122,7 +122,7 @@ func (h *handler) createCluster(s *state) error {
 	}
 	_, err := h.Clusters.Create(cluster)
 	if err == nil {
-		return desired.Keep // the Cluster's event brings the request back
+		return desired.Keep // the Cluster's event requeues the ClusterRegistration
 	}
 	if apierrors.IsAlreadyExists(err) {
 		// The cache has not seen it yet. It may be another client's, whose event does not bring this request back.

@@ -16,8 +16,8 @@ import (
 	"github.com/rancher/fleet/pkg/registration"
 )
 
-// expiryOf is when a request is collected that leads to nothing: registration.ttlUngranted after the hub said so last. ends
-// is false for one that is granted and in use or can still be taken, that is about to be answered, or that has to stay.
+// expiryOf returns when an unsuccessful ClusterRegistration is deleted: registration.ttlUngranted after the hub's last
+// decision. ends is false if its grant is in use or still usable, if a decision is pending, or if it must be kept.
 func expiryOf(in input, d decision) (end time.Time, ends bool) {
 	r := in.request
 	if r.DeletionTimestamp != nil {

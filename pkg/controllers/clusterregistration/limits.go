@@ -71,7 +71,7 @@ func (h *handler) countKept(r *fleet.ClusterRegistration, known bool) (int, erro
 	return len(kept), nil
 }
 
-// tokensAtLimit are the tokens that say that no more of their requests are kept, by their namespace.
+// tokensAtLimit indexes, by namespace, the tokens that report having reached their limit of ClusterRegistrations.
 const tokensAtLimit = "fleet.registration.crowded-tokens"
 
 func addLimitIndexer(deps Deps) {
@@ -83,8 +83,8 @@ func addLimitIndexer(deps Deps) {
 	})
 }
 
-// reportLimitOf says in the status of the token that a request names whether more such requests are kept. It is in the
-// request's own turn, after what was decided, and writes when the token fills and when it empties, not for each request.
+// reportLimitOf reports in the status of a ClusterRegistration's token whether its limit is reached. It runs after the
+// decision, in the same reconcile, and writes only when the token fills up or empties.
 func (h *handler) reportLimitOf(r *fleet.ClusterRegistration) error {
 	token, err := h.tokenOf(r)
 	if token == nil || token.Name != r.Labels[names.RegistrationTokenLabel] {

@@ -10,8 +10,8 @@ import (
 	"github.com/rancher/fleet/pkg/conditions"
 )
 
-// firstSeen are the versions at which requests were first seen, which nobody had answered then: times have whole seconds, and an
-// agent may register twice in one.
+// firstSeen holds the resourceVersions at which undecided ClusterRegistrations were first seen. Timestamps have whole seconds,
+// and an agent may register twice in one.
 type firstSeen struct{ by sync.Map }
 
 type firstVersion struct {

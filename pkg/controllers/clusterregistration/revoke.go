@@ -99,7 +99,7 @@ func (h *handler) forget(r *fleet.ClusterRegistration) error {
 func (h *handler) withdraw(in input) error {
 	gone, err := h.importAccountGone(in)
 	if err != nil || !gone {
-		return cmp.Or(err, desired.Keep) // the event of what the cache has yet to see brings the request back
+		return cmp.Or(err, desired.Keep) // the pending watch event requeues the ClusterRegistration
 	}
 	return h.minter.discard(in.request)
 }

@@ -49,7 +49,7 @@ type input struct {
 	minted string
 }
 
-// deleteReason says why a token's life is over.
+// deleteReason is why a token is deleted.
 type deleteReason string
 
 const (
@@ -61,7 +61,7 @@ const (
 
 // decision is what should be.
 type decision struct {
-	// deleteReason, if not alive, says that everything goes. All else but ready is then empty.
+	// deleteReason, unless alive, deletes the token and its objects. All other fields except ready are then empty.
 	deleteReason deleteReason
 	// objects are the account and its permissions, nil where they must not be touched.
 	objects []runtime.Object
@@ -110,8 +110,7 @@ func decide(in input) decision {
 	return decideWithoutTTL(in, d)
 }
 
-// expiryOf is the end of a token's life. It is counted from the token's creation, not from any moment at which somebody
-// looked. No TTL, or one that is not positive, means no end.
+// expiryOf returns when a token expires, counted from its creation. Without a positive TTL it never expires.
 func expiryOf(token *fleet.ClusterRegistrationToken) (end time.Time, ends bool) {
 	if token.Spec.TTL == nil || token.Spec.TTL.Duration <= 0 {
 		return time.Time{}, false
@@ -156,7 +155,7 @@ func leavingMessage(token *fleet.ClusterRegistrationToken) string {
 	return fmt.Sprintf("The ServiceAccount and its permissions are removed; waiting for finalizers: %s", strings.Join(token.Finalizers, ", "))
 }
 
-// decideWithTTL is for a token with an end: its JWT comes from a token request, and ends with it.
+// decideWithTTL handles a token that expires. Its JWT comes from a TokenRequest and expires with it.
 func decideWithTTL(in input, d decision) decision {
 	d.dropEndless = in.endless
 	jwt, due := in.minted, renewal(in, in.minted)

@@ -30,7 +30,7 @@ func taken(c *fleet.Cluster) string {
 		"recreate it under another name, and delete it", names.AgentBundle(c.Name))
 }
 
-// isTerminating says that a Bundle is on its way out: it is deleted, or was an earlier Cluster's of that name, with which it goes.
+// isTerminating reports whether a Bundle is being deleted, or will be because it belongs to an earlier Cluster of that name.
 func isTerminating(b *fleet.Bundle, c *fleet.Cluster) bool {
 	return b.DeletionTimestamp != nil || slices.ContainsFunc(b.OwnerReferences, func(ref metav1.OwnerReference) bool {
 		return ref.Kind == clusterKind.Kind && ref.Name == c.Name && ref.UID != c.UID
@@ -104,8 +104,8 @@ func revertedMessage(c *fleet.Cluster) string {
 		"set agent options on the Cluster instead", names.AgentBundle(c.Name))
 }
 
-// wasEdited says that somebody changed the bundle since the hub wrote it. It is then put right without waiting for a turn: that
-// is the bundle's own matter, as a change of the Cluster's options is.
+// wasEdited reports whether the Bundle changed since the hub wrote it. Like a change of the Cluster's options, reverting the
+// edit does not wait for a wave.
 func (h *handler) wasEdited(f facts) bool {
 	return f.bundle != nil && h.Agents.Judge(f.cluster, agentbundle.Digest(f.bundle.Spec)) == agentbundle.Foreign
 }

@@ -80,8 +80,7 @@ func upgradedAt(c *fleet.Cluster, written, now time.Time) time.Time {
 	return since
 }
 
-// unavailableReason says why a Cluster takes no part in a wave: what is written for it does not reach its agent. It is empty where
-// nothing keeps it.
+// unavailableReason returns why updates cannot reach a Cluster's agent, which excludes it from waves, or "" if they can.
 func unavailableReason(c *fleet.Cluster) string {
 	_, held := registration.CloneOf(c.Annotations)
 	switch {
@@ -114,8 +113,8 @@ func reachedAt(c *fleet.Cluster, written, now time.Time) time.Time {
 	return since
 }
 
-// skipsWave says that a bundle is written without waiting for its turn: where that restarts no agent, where there is none to
-// restart, and where a person wants something else of this very cluster.
+// skipsWave reports whether a Bundle is written immediately: it restarts no agent, there is no agent yet, or a user changed
+// this particular Cluster.
 func skipsWave(f facts, imported string) bool {
 	a := f.agent
 	switch {
@@ -178,8 +177,8 @@ func canariesOf(cfg config.Config) labels.Selector {
 const (
 	// throttleThreshold is how many requests without an answer are one: fewer are answered before a bundle is written.
 	throttleThreshold = 10
-	// throttleInterval is after what time a bundle that gave way is looked at again, and maxThrottle when it gives way no more,
-	// counted from the moment at which its cluster registered.
+	// throttleInterval is when a throttled Bundle is requeued. maxThrottle limits throttling, counted from the cluster's
+	// registration.
 	throttleInterval = 2 * time.Second
 	maxThrottle      = time.Minute
 	// unseenFor is how long a first bundle that was written is not written again though the cache does not show it: a cache
@@ -187,7 +186,7 @@ const (
 	unseenFor = 5 * time.Second
 )
 
-// cacheDelay is how long a first bundle is left alone that the cache may not show yet, 0 where it shows it, or nobody wrote one.
+// cacheDelay returns how long to wait for a newly created Bundle to appear in the cache, or 0 if there is none to wait for.
 func (h *handler) cacheDelay(f facts, now time.Time) time.Duration {
 	written, ok := h.recent.Find(f.cluster.Namespace, f.cluster.Name)
 	if f.bundle != nil || !ok || written.UID != f.cluster.UID {

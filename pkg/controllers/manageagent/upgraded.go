@@ -31,8 +31,8 @@ type verdict struct {
 	again time.Time
 }
 
-// upgradeCondition says how the upgrade of an agent goes. waitsFor is empty unless the agent waits for its turn. That all is well is
-// not said before anything else was: it would cost a write for each cluster that joins.
+// upgradeCondition returns the state of an agent's upgrade. waitsFor is empty unless the agent waits for a wave. Success is
+// reported only after another state, which saves a write per join.
 func upgradeCondition(f facts, waitsFor string, now time.Time) verdict {
 	a := f.agent
 	have := conditions.GetCondition(f.cluster.Status.Conditions, fleet.ClusterConditionAgentUpgraded)
@@ -65,7 +65,7 @@ func isUnderWay(have *genericcondition.GenericCondition, c *fleet.Cluster) bool 
 	return have.Reason == reasonUpgrading || have.Reason == reasonWaiting || have.Reason == reasonStalled && held
 }
 
-// pendingUpgradeCondition is for an agent that runs something else than it was given, and does not say why.
+// pendingUpgradeCondition handles an agent that does not run the desired version and reports no reason.
 func pendingUpgradeCondition(a agent, have *genericcondition.GenericCondition, now time.Time) verdict {
 	v := verdict{
 		status: metav1.ConditionUnknown, reason: reasonUpgrading,

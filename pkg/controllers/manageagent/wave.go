@@ -29,7 +29,7 @@ type agent struct {
 	writtenAt time.Time
 	// upgradedAt is since when running is what is written.
 	upgradedAt time.Time
-	// rolledBack says that the agent has put its own pod template back.
+	// rolledBack is set if the agent restored its previous pod template.
 	rolledBack bool
 	// failing says that the bundle could not be written the last time.
 	failing bool

@@ -43,8 +43,7 @@ func Defined(object *unstructured.Unstructured) []Kind {
 	return kinds
 }
 
-// ChartCRDs are the definitions in the crds folder of a chart. What cannot be read is left out: Bundle.Resolve
-// reports it.
+// ChartCRDs returns the CRDs in a chart's crds folder. It skips unreadable files, which Bundle.Resolve reports.
 func ChartCRDs(c *chart.Chart) []*unstructured.Unstructured {
 	if c == nil {
 		return nil

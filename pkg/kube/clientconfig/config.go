@@ -72,8 +72,7 @@ func WithDefaults(cfg *rest.Config, userAgent string) *rest.Config {
 	return cfg
 }
 
-// NewClientset are clients of the same server and with the same rights as cfg, under another name: what they ask can be told
-// apart from the rest of a process.
+// NewClientset returns clients with cfg's server and permissions, and a user agent that distinguishes their requests.
 func NewClientset(cfg *rest.Config, userAgent string) (kubernetes.Interface, error) {
 	clients, err := kubernetes.NewForConfig(WithDefaults(cfg, userAgent))
 	if err != nil {
@@ -93,8 +92,8 @@ func AsBearer(cfg *rest.Config, token, userAgent string) (dynamic.Interface, err
 	return client, nil
 }
 
-// ForUser finds a person's cluster as kubectl does: the given kubeconfig, else the files of KUBECONFIG, else the one
-// in the home directory. Only commands that people type use it; a role in a cluster has one source, see RESTConfig.
+// ForUser finds a kubeconfig as kubectl does: the given file, else KUBECONFIG, else the one in the home directory. It is for
+// CLI commands; hub and agent use ForProcess.
 func ForUser(kubeconfig, context, userAgent string) (*rest.Config, error) {
 	cfg, err := userConfig(kubeconfig, context).ClientConfig()
 	if clientcmd.IsEmptyConfig(err) { // its own words name a variable that nobody reads

@@ -10,8 +10,8 @@ import (
 	"github.com/rancher/fleet/pkg/registration"
 )
 
-// ClusterLifetimes says how long what hub and cluster rest on is good. secret is the kubeconfig secret, nil where there is none;
-// hubCA is the configured one.
+// ClusterLifetimes returns the lifetimes of the credentials and CAs between hub and cluster. secret is the kubeconfig Secret,
+// or nil; hubCA is the configured CA.
 func ClusterLifetimes(c *fleet.Cluster, secret *corev1.Secret, hubCA []byte, now time.Time) expiry.ClusterLifetimes {
 	lives := expiry.ClusterLifetimes{HubCA: expiry.OfCA(registration.HubCAOf(secret, hubCA), now)}
 	if secret == nil {
@@ -25,9 +25,8 @@ func ClusterLifetimes(c *fleet.Cluster, secret *corev1.Secret, hubCA []byte, now
 	return lives
 }
 
-// KubeconfigLifetimes says how long the credential and the CA of a kubeconfig are good, by what they say themselves. Of a
-// client certificate and a token the one that ends first counts: which of them a server goes by is its own affair. Of a
-// kubeconfig that is not used (see ParseKubeconfig) nothing is said.
+// KubeconfigLifetimes returns the lifetimes of a kubeconfig's credential and CA. With both a client certificate and a token,
+// the earlier expiry counts, because the server may use either. Both are empty if ParseKubeconfig rejects the kubeconfig.
 func KubeconfigLifetimes(data []byte, now time.Time) (credential, ca expiry.Lifetime) {
 	cfg, err := ParseKubeconfig(data)
 	if err != nil {

@@ -18,9 +18,9 @@ import (
 // MaxKubeconfig is the largest kubeconfig that is read, in bytes. It is what fits into a Secret.
 const MaxKubeconfig = 1 << 20
 
-// ForDownstream is how the hub reaches the cluster of a kubeconfig that somebody stored: see ParseKubeconfig for what
-// is refused, WithTrust for the TLS mode. Each call ends after timeout, and after MaxResponseBytes bytes: the cluster is not ours.
-// Nothing is sent to a link-local address, which is the hub's machine's and not a cluster's.
+// ForDownstream returns the hub's config for an untrusted kubeconfig: see ParseKubeconfig for what is rejected, and WithTrust
+// for the TLS mode. Each call is limited by timeout and MaxResponseBytes. Link-local addresses are blocked, because they
+// belong to the hub's node.
 func ForDownstream(data []byte, tlsMode string, timeout time.Duration) (*rest.Config, error) {
 	cfg, proxy, err := parseKubeconfig(data)
 	if err != nil {

@@ -101,8 +101,7 @@ type alwaysHealthy struct {
 // IsHealthy is what lasso asks in that wait.
 func (alwaysHealthy) IsHealthy(context.Context) bool { return true }
 
-// TrimForCache drops what nobody here reads and what is often the larger half of an object, and what is larger than it may be
-// of a registration request, which strangers write.
+// TrimForCache drops large fields that no controller reads, and oversized fields of ClusterRegistrations, which are untrusted.
 func TrimForCache(obj any) (any, error) {
 	switch obj := obj.(type) {
 	case *fleet.ClusterRegistration:
