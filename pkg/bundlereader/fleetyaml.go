@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"reflect"
 	"slices"
+	"strconv"
+	"strings"
 
 	metav1validation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
 	"k8s.io/apimachinery/pkg/labels"
@@ -21,6 +24,8 @@ const (
 	maxConfigBytes = 1 << 20
 	// maxValuesBytes limits all values files of a bundle together.
 	maxValuesBytes = 8 << 20
+	// maxListedKeys limits the keys that one warning names.
+	maxListedKeys = 5
 )
 
 var bundleStates = []fleet.BundleState{
@@ -98,7 +103,7 @@ func (c *fleetYAML) hasInternalFields() bool {
 // secrets.
 func (b *builder) inlineValuesFiles(spec *fleet.BundleSpec) error {
 	size := 0
-	for _, options := range allOptions(spec) {
+	for i, options := range allOptions(spec) {
 		helm := options.Helm
 		if helm == nil || len(helm.ValuesFiles) == 0 {
 			continue
@@ -122,9 +127,46 @@ func (b *builder) inlineValuesFiles(spec *fleet.BundleSpec) error {
 				delete(b.files.data, inner)
 			}
 		}
+		location := "helm"
+		if i > 0 {
+			location = fmt.Sprintf("targetCustomizations[%d].helm", i-1)
+		}
+		b.warnOverridden(location, merged, helm.Values)
 		helm.Values = mergeValues(merged, helm.Values)
 	}
 	return nil
+}
+
+// warnOverridden names only keys, because values can be secrets and warnings appear in the GitRepo's status.
+func (b *builder) warnOverridden(location string, fromFiles, inline *fleet.GenericMap) {
+	if fromFiles == nil || inline == nil {
+		return
+	}
+	keys := appendConflicts(nil, "", fromFiles.Data, inline.Data)
+	if len(keys) == 0 {
+		return
+	}
+	slices.Sort(keys)
+	listed := strings.Join(keys[:min(len(keys), maxListedKeys)], ", ")
+	if more := len(keys) - maxListedKeys; more > 0 {
+		listed += fmt.Sprintf(" and %d more", more)
+	}
+	b.warnf("%s.values overrides valuesFiles for %s: set each key in only one of them", location, listed)
+}
+
+// appendConflicts appends the quoted paths of the keys that base and over set differently.
+func appendConflicts(keys []string, prefix string, base, over map[string]any) []string {
+	for key, value := range over {
+		previous, found := base[key]
+		name := fmt.Sprintf("%.100s", prefix+key)
+		previousMap, wasMap := previous.(map[string]any)
+		if inner, isMap := value.(map[string]any); isMap && wasMap {
+			keys = appendConflicts(keys, name+".", previousMap, inner)
+		} else if found && !reflect.DeepEqual(previous, value) {
+			keys = append(keys, strconv.Quote(name))
+		}
+	}
+	return keys
 }
 
 // mergeValuesFile does not use userfile.Values, whose float64 numbers would round large integers.

@@ -249,6 +249,33 @@ func TestValuesFilesAreMergedAndRemoved(t *testing.T) {
 	assert.Equal(t, map[string]any{"env": "prod"}, spec.Targets[0].Helm.Values.Data)
 }
 
+func TestConflictsBetweenValuesAndValuesFilesAreReported(t *testing.T) {
+	for name, tc := range map[string]struct{ file, inline, keys string }{
+		"equal":      {"{a: 1, b: [1.0], c: null, d: yes, e: 1.10}", "{a: 1, b: [1.0], c: null, d: yes, e: 1.10}", ""},
+		"disjoint":   {"{m: {a: 1}}", "{m: {b: 2}, c: 3}", ""},
+		"empty file": {"# none", "{a: 1}", ""},
+		"no values":  {"{a: 1}", "null", ""},
+		"nested":     {"{db: {user: a, password: old}}", "{db: {user: a, password: new}}", `"db.password"`},
+		"types":      {"{a: {x: 1}, b: [1], c: 1, d: 1}", "{a: 1, b: [2], c: null, d: '1'}", `"a", "b", "c", "d"`},
+		"many":       {"{a: 1, b: 1, c: 1, d: 1, e: 1, f: 1}", "{a: 2, b: 2, c: 2, d: 2, e: 2, f: 2}", `"a", "b", "c", "d", "e" and 1 more`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			helm := "helm: {valuesFiles: [v.yaml], values: " + tc.inline + "}"
+			result := read(t, tree{
+				"fleet.yaml": helm + "\ntargetCustomizations: [{helm: {values: {a: 3}}}, {" + helm + "}]",
+				"v.yaml":     tc.file, "Chart.yaml": chartYAML("app", "1.0.0"),
+			}, Options{})
+			require.Empty(t, result.Errors)
+			var want []string
+			if tc.keys != "" {
+				message := "helm.values overrides valuesFiles for " + tc.keys + ": set each key in only one of them"
+				want = []string{"fleet.yaml: " + message, "fleet.yaml: targetCustomizations[1]." + message}
+			}
+			assert.Equal(t, want, result.Warnings)
+		})
+	}
+}
+
 func TestFleetignore(t *testing.T) {
 	result := read(t, tree{
 		".fleetignore": "\ufeff*.md # docs\r\n# keep.yaml\r\ntests/*  \r\n\\#x\r\nb/c/*\r\nbroken\r\nb/\r\n",
