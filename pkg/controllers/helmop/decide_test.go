@@ -64,6 +64,24 @@ func TestVersionDecisions(t *testing.T) {
 	}
 }
 
+func TestOnlyANewPollResultChangesTheStatus(t *testing.T) {
+	o, status := deployed(), fleet.HelmOpStatus{}
+	o.spec.PollingInterval, o.now = &metav1.Duration{Duration: time.Hour}, time.Now()
+	poll := func(result pollResult) fleet.HelmOpStatus {
+		o.now = o.now.Add(time.Hour)
+		result.at, o.poll = o.now, &result
+		o.bundle.Spec.Helm.Version, _ = o.version()
+		_, next, err := generate(o, *status.DeepCopy())
+		require.NoError(t, err)
+		return next
+	}
+	for _, result := range []pollResult{{version: "1.2.0"}, {version: "1.3.0"}, {err: errors.New("refused")}, {version: "1.3.0"}} {
+		status = poll(result)
+		assert.WithinDuration(t, o.now, status.LastPollingTime.Time, time.Second)
+		assert.Equal(t, status, poll(result))
+	}
+}
+
 func TestBundleGetsNoInternalFieldsFromTheSpec(t *testing.T) {
 	o := deployed()
 	o.spec.Labels = map[string]string{"team": "a", fleet.RepoLabel: "other", "objectset.rio.cattle.io/hash": "x"}

@@ -31,6 +31,7 @@ const (
 
 // setStatus reports the deployments and, if blocked is set, why the Bundle does not match the spec.
 func (o *observed) setStatus(status *fleet.HelmOpStatus, blocked *problem) {
+	previousVersion := status.Version
 	var bundles []*fleet.Bundle
 	if o.bundle != nil {
 		bundles = append(bundles, o.bundle)
@@ -42,7 +43,7 @@ func (o *observed) setStatus(status *fleet.HelmOpStatus, blocked *problem) {
 	}
 	o.setCondition(status, conditionReady, notReady)
 	o.setAccepted(status, blocked)
-	o.setPolled(status)
+	o.setPolled(status, status.Version != previousVersion)
 }
 
 func (o *observed) setAccepted(status *fleet.HelmOpStatus, blocked *problem) {
@@ -69,25 +70,26 @@ func hasFiles(spec *fleet.BundleSpec) bool {
 		slices.ContainsFunc(spec.Targets, func(t fleet.BundleTarget) bool { return t.Helm != nil && len(t.Helm.ValuesFiles) > 0 })
 }
 
-func (o *observed) setPolled(status *fleet.HelmOpStatus) {
+// setPolled records the time of a poll only if its result is new, so that an idle HelmOp causes no writes.
+func (o *observed) setPolled(status *fleet.HelmOpStatus, newVersion bool) {
 	switch {
 	case o.pollingInterval() == 0:
 		status.Conditions = slices.DeleteFunc(status.Conditions, func(c genericcondition.GenericCondition) bool {
 			return c.Type == fleet.HelmOpPolledCondition
 		})
 	case o.poll != nil:
-		status.LastPollingTime = metav1.NewTime(o.poll.at).Rfc3339Copy()
-		o.setCondition(status, fleet.HelmOpPolledCondition, o.poll.problem())
+		if changed := o.setCondition(status, fleet.HelmOpPolledCondition, o.poll.problem()); changed || newVersion {
+			status.LastPollingTime = metav1.NewTime(o.poll.at).Rfc3339Copy()
+		}
 	}
 }
 
 // setCondition sets a condition to True if there is no problem.
-func (o *observed) setCondition(status *fleet.HelmOpStatus, kind string, p *problem) {
+func (o *observed) setCondition(status *fleet.HelmOpStatus, kind string, p *problem) (changed bool) {
 	if p == nil {
-		conditions.SetCondition(&status.Conditions, kind, corev1.ConditionTrue, "", "", o.now)
-		return
+		return conditions.SetCondition(&status.Conditions, kind, corev1.ConditionTrue, "", "", o.now)
 	}
-	conditions.SetCondition(&status.Conditions, kind, corev1.ConditionFalse, p.reason, p.message, o.now)
+	return conditions.SetCondition(&status.Conditions, kind, corev1.ConditionFalse, p.reason, p.message, o.now)
 }
 
 func writeFailed(o *observed, status *fleet.HelmOpStatus, err error) {
