@@ -44,6 +44,8 @@ func validate(op *fleet.HelmOp) error {
 		return errors.New("metadata.name is longer than 63 characters: recreate the HelmOp with a shorter name")
 	case isTarball && (helm.Repo != "" || helm.Version != ""):
 		return errors.New("helm options invalid: helm.chart is a tarball, so helm.repo and helm.version must be empty")
+	case isTarball && !strings.Contains(file, "://"):
+		return errors.New("helm options invalid: helm.chart is a file name, but a HelmOp has no files: use the tarball's URL")
 	case isOCI && helm.Chart != "":
 		return errors.New("helm options invalid: helm.repo is an OCI reference, so helm.chart must be empty: append the chart's name to helm.repo")
 	case !isTarball && !isOCI && (helm.Repo == "" || helm.Chart == ""):
