@@ -131,6 +131,22 @@ func TestFailedReadsNeverPrune(t *testing.T) {
 	assert.Len(t, f.commits(), 1)
 }
 
+func TestDeletedPathIsPrunedUnlessPaused(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, "paused")
+	first := f.push(folders("1", "a", "b"))
+	f.create(fleet.GitRepoSpec{Paths: []string{"a", "b"}, Paused: true})
+	f.awaitReady(first)
+
+	second := f.push(gittest.Files{"b": ""})
+	assert.Contains(t, stage.Condition(f.awaitReady(second).Status.Conditions, "Warning").Message, "Bundle app-b will be pruned")
+	assert.Equal(t, map[string]string{"app-a": first, "app-b": first}, f.commits())
+
+	f.patch(`{"spec":{"paused":false}}`)
+	assert.Equal(t, `path "b" matches no folder with YAML files`, stage.Condition(f.awaitReady(second).Status.Conditions, "Warning").Message)
+	assert.Equal(t, map[string]string{"app-a": second}, f.commits())
+}
+
 func TestPollsWriteNothingAndDeletedBundlesReturn(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, "idle")

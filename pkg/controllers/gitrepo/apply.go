@@ -3,6 +3,7 @@ package gitrepo
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -43,16 +44,18 @@ func (h *handler) apply(in *input, objects []runtime.Object) error {
 
 func (h *handler) finishSync(in *input, objects []runtime.Object) {
 	built := in.built
-	next := outcome{
-		revision: built.revision, err: errors.Join(built.result.Errors...),
-		warnings: safetext.Printable(strings.Join(built.result.Warnings, "; "), conditions.MaxMessage),
-	}
+	next := outcome{revision: built.revision, err: errors.Join(built.result.Errors...)}
 	var changes store.Changes
 	if len(objects) > 0 {
 		var err error
-		changes, err = h.storeBundles(in, objects, next.err == nil && !built.partial)
+		changes, err = h.storeBundles(in, objects, next.err == nil && !built.partial && !in.repo.Spec.Paused)
 		next.err, next.stored = errors.Join(next.err, err), len(changes.Created)+len(changes.Updated)+len(changes.Unchanged) > 0
 	}
+	warnings := built.result.Warnings
+	if next.err == nil && in.repo.Spec.Paused {
+		warnings = append(pendingPrunes(in.bundles, built.result.Bundles), warnings...)
+	}
+	next.warnings = safetext.Printable(strings.Join(warnings, "; "), conditions.MaxMessage)
 	if next.err != nil {
 		next.backoff = minRetry
 		if in.last.revision == next.revision {
@@ -66,11 +69,21 @@ func (h *handler) finishSync(in *input, objects []runtime.Object) {
 	in.dropBuild()
 }
 
-// storeBundles prunes only if the repository was read completely. It then reads the Bundles live, so that the new commit
-// is never reported as ready with the status of the old one.
-func (h *handler) storeBundles(in *input, objects []runtime.Object, complete bool) (store.Changes, error) {
+// pendingPrunes describes the Bundles that a paused GitRepo keeps, because deleting them would uninstall their workloads.
+func pendingPrunes(existing, wanted []*fleet.Bundle) (warnings []string) {
+	for _, have := range existing {
+		if have.DeletionTimestamp == nil && !slices.ContainsFunc(wanted, func(b *fleet.Bundle) bool { return b.Name == have.Name }) {
+			warnings = append(warnings, "Bundle "+have.Name+" will be pruned when the GitRepo is unpaused")
+		}
+	}
+	return warnings
+}
+
+// storeBundles writes the Bundles and then reads them live, so that the new commit is never reported as ready with the
+// status of the old one.
+func (h *handler) storeBundles(in *input, objects []runtime.Object, prune bool) (store.Changes, error) {
 	request := store.Request{
-		Namespace: in.repo.Namespace, RepoName: in.repo.Name, Prune: complete,
+		Namespace: in.repo.Namespace, RepoName: in.repo.Name, Prune: prune,
 		OCISecret: in.repo.Spec.OCIRegistrySecret, DisableOCI: h.DisableOCIStorage,
 	}
 	for _, object := range objects {
