@@ -3,7 +3,9 @@ package gitrepo_test
 import (
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -56,14 +58,15 @@ func TestLifecycleOnACluster(t *testing.T) {
 	assert.NotContains(t, f.scrape(), `namespace="fleet-local"`)
 }
 
-func (f *fixture) delete() {
+// delete deletes the GitRepo and checks that exactly the given Bundles remain.
+func (f *fixture) delete(kept ...string) {
 	f.t.Helper()
 	require.NoError(f.t, f.Hub.Dynamic.Resource(stage.GitRepos).Namespace(f.namespace).Delete(f.t.Context(), name, metav1.DeleteOptions{}))
 	f.eventually("the GitRepo to be deleted", func() bool {
 		repo, err := stage.Get[fleet.GitRepo](f.t.Context(), f.Hub, stage.GitRepos, f.namespace, name)
 		return repo == nil && err == nil
 	})
-	assert.Empty(f.t, f.commits())
+	assert.ElementsMatch(f.t, kept, slices.Collect(maps.Keys(f.commits())))
 }
 
 func (f *fixture) scrape() string {
@@ -145,6 +148,20 @@ func TestDeletedPathIsPrunedUnlessPaused(t *testing.T) {
 	f.patch(`{"spec":{"paused":false}}`)
 	assert.Equal(t, `path "b" matches no folder with YAML files`, stage.Condition(f.awaitReady(second).Status.Conditions, "Warning").Message)
 	assert.Equal(t, map[string]string{"app-a": second}, f.commits())
+}
+
+func TestDeletionKeepsBundlesThatKeepResourcesDidNotReach(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, "keep")
+	f.push(folders("1", "a", "b"))
+	commit := f.push(gittest.Files{"a/fleet.yaml": "keepResources: true\n"})
+	f.create(fleet.GitRepoSpec{})
+	f.awaitReady(commit)
+
+	f.patch(`{"spec":{"branch":"deleted","keepResources":true}}`)
+	f.awaitStalled("NotFound")
+	f.delete("app-b")
+	f.awaitEvent("BundlesKept")
 }
 
 func TestPollsWriteNothingAndDeletedBundlesReturn(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"github.com/sirupsen/logrus"
 	corev1 "k8s.io/api/core/v1"
 
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/bundlereader/store"
 )
 
@@ -15,11 +16,12 @@ const (
 	eventPollingFailed    = "FailedToCheckCommit"
 	eventInvalidSecret    = "FailedValidatingSecret"
 	eventCommitNotVisible = "WebhookCommitNotVisible"
+	eventBundlesKept      = "BundlesKept"
 )
 
 func (h *handler) recordSync(in *input, next outcome, changes store.Changes) {
 	if next.warnings != "" && next.warnings != in.last.warnings {
-		h.warn(in, reasonInputIgnored, next.warnings)
+		h.warn(in.repo, reasonInputIgnored, next.warnings)
 	}
 	if next.err == nil {
 		logrus.WithFields(logrus.Fields{"gitrepo": keyOf(in.repo), "commit": next.commit}).Info("Synced")
@@ -32,11 +34,11 @@ func (h *handler) recordSync(in *input, next outcome, changes store.Changes) {
 func (h *handler) recordProblems(in *input) {
 	if in.poll.Missed != "" && in.poll.Missed != in.missed {
 		in.missed = in.poll.Missed
-		h.warn(in, eventCommitNotVisible, "A webhook announced commit "+in.missed+", but it is not the head of "+in.source.ref.String())
+		h.warn(in.repo, eventCommitNotVisible, "A webhook announced commit "+in.missed+", but it is not the head of "+in.source.ref.String())
 	}
 	current := currentProblem(in)
 	if current.message != "" && current.message != in.reported {
-		h.warn(in, current.reason, current.message)
+		h.warn(in.repo, current.reason, current.message)
 	}
 	in.reported = current.message
 }
@@ -55,7 +57,7 @@ func currentProblem(in *input) problem {
 	return problem{}
 }
 
-func (h *handler) warn(in *input, reason, message string) {
-	logrus.WithFields(logrus.Fields{"gitrepo": keyOf(in.repo), "reason": reason}).Warn(message)
-	h.Events.Event(in.repo, corev1.EventTypeWarning, reason, message)
+func (h *handler) warn(repo *fleet.GitRepo, reason, message string) {
+	logrus.WithFields(logrus.Fields{"gitrepo": keyOf(repo), "reason": reason}).Warn(message)
+	h.Events.Event(repo, corev1.EventTypeWarning, reason, message)
 }

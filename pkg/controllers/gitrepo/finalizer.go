@@ -77,7 +77,16 @@ func (h *handler) deleteChildren(repo *fleet.GitRepo) (done bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	// Deleting a Bundle that keepResources has not reached would uninstall the workloads that the user wants to keep.
+	total := len(bundles)
+	bundles = slices.DeleteFunc(bundles, func(b *fleet.Bundle) bool {
+		return repo.Spec.KeepResources && !b.Spec.KeepResources && b.DeletionTimestamp == nil
+	})
 	if len(bundles) == 0 {
+		if total > 0 {
+			h.warn(repo, eventBundlesKept, fmt.Sprintf("Kept the Bundles with label %s=%s, because spec.keepResources "+
+				"was not synced to them: set it on each, and delete them once they are ready", fleet.RepoLabel, repo.Name))
+		}
 		return true, h.deleteImageScans(repo)
 	}
 	for _, bundle := range bundles {
