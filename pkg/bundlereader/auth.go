@@ -33,8 +33,10 @@ func AuthFromSecret(data map[string][]byte) Auth {
 		enabled, _ := strconv.ParseBool(strings.TrimSpace(string(data[key]))) // anything else keeps the secure default
 		return enabled
 	}
+	// Values that were created from files usually end in a newline.
+	text := func(key string) string { return strings.TrimRight(string(data[key]), "\r\n") }
 	return Auth{
-		Username: string(data[corev1.BasicAuthUsernameKey]), Password: string(data[corev1.BasicAuthPasswordKey]),
+		Username: text(corev1.BasicAuthUsernameKey), Password: text(corev1.BasicAuthPasswordKey),
 		CABundle: data["cacerts"], SSHPrivateKey: data[corev1.SSHAuthPrivateKey], SSHKnownHosts: data["known_hosts"],
 		InsecureSkipVerify: flag("insecureSkipVerify"), BasicHTTP: flag("basicHTTP"),
 	}

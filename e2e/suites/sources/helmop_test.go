@@ -21,7 +21,7 @@ func (e *env) putHelmOp(t *testing.T, name, spec string, args ...any) {
 
 func (e *env) putCredentials(t *testing.T, helmOp string, server *chartServer, password string) {
 	t.Helper()
-	e.put(t, secrets, "Secret", helmOp+"-auth", fmt.Sprintf("stringData: {username: %s, password: %s, cacerts: %q}", username, password, server.ca))
+	e.put(t, secrets, "Secret", helmOp+"-auth", fmt.Sprintf("stringData: {username: %s, password: %q, cacerts: %q}", username, password, server.ca))
 }
 
 // awaitCondition waits until a condition is False with the reason, or True if the reason is empty.
@@ -57,7 +57,7 @@ func TestHelmOpFollowsItsRepository(t *testing.T) {
 			e.putCredentials(t, name, server, "wrong")
 			assert.Contains(t, e.awaitCondition(t, name, "Ready", "FailedToGetNewChartVersion").Status.Display.Message, "401")
 
-			e.putCredentials(t, name, server, password)
+			e.putCredentials(t, name, server, password+"\n") // as from kubectl create secret --from-file
 			op := e.awaitCondition(t, name, "Ready", "")
 			e.awaitValue(t, name, "1.0.0 red")
 			assert.Equal(t, "1.0.0", op.Status.Version)

@@ -69,8 +69,9 @@ func (p *pass) chartAccess(ctx context.Context) (helmdeployer.ChartAccess, error
 	if err != nil {
 		return access, &fromHub{fmt.Errorf("reading chart credentials from Secret %s/%s: %w", p.bd.Namespace, o.SecretName, err)}
 	}
-	access.Username = string(secret.Data[corev1.BasicAuthUsernameKey])
-	access.Password = string(secret.Data[corev1.BasicAuthPasswordKey])
+	// Values that were created from files usually end in a newline.
+	access.Username = strings.TrimRight(string(secret.Data[corev1.BasicAuthUsernameKey]), "\r\n")
+	access.Password = strings.TrimRight(string(secret.Data[corev1.BasicAuthPasswordKey]), "\r\n")
 	if ca := secret.Data[keyCACerts]; len(ca) > 0 {
 		access.CABundle = ca
 	}
