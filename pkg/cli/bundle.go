@@ -8,13 +8,12 @@ import (
 
 	"github.com/urfave/cli/v2"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/explain/delivery"
 )
 
-// bundlePage is how many bundles one answer of the API server brings.
+// bundlePage is the page size for Bundles. It is small because each contains its files.
 const bundlePage = 25
 
 func bundleCommand() *cli.Command {
@@ -47,31 +46,9 @@ func bundleCommand() *cli.Command {
 }
 
 func listBundles(c *cli.Context) error {
-	if err := checkFlags(c); err != nil {
-		return err
-	}
-	h, err := connect(c)
-	if err != nil {
-		return err
-	}
-	var rows []delivery.Row
-	namespace, err := h.listed(c, func(namespace string) error {
-		rows = nil
-		// A bundle has its files in it, up to a megabyte and more: few at a time, and none is kept.
-		options := metav1.ListOptions{Limit: bundlePage}
-		return notServed(each(c.Context, h, kindBundle, namespace, options, func(b *fleet.Bundle) error {
-			rows = append(rows, delivery.RowOf(b))
-			return nil
-		}))
-	})
-	if err != nil {
-		return fmt.Errorf("listing bundles: %w", err)
-	}
-	delivery.SortRows(rows)
-	if len(rows) == 0 {
-		h.noteMissing(c, namespace)
-	}
-	return present(c, newItems(rows), func(out io.Writer) error { return printBundles(out, rows, namespace, time.Now()) })
+	return rowLister[fleet.Bundle, delivery.Row]{
+		kind: kindBundle, plural: "bundles", pageSize: bundlePage, rowOf: delivery.RowOf, sort: delivery.SortRows, print: printBundles,
+	}.run(c)
 }
 
 func printBundles(out io.Writer, rows []delivery.Row, namespace string, now time.Time) error {

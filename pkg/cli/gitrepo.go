@@ -45,34 +45,18 @@ func gitRepoCommand() *cli.Command {
 }
 
 func listGitRepos(c *cli.Context) error {
-	if err := checkFlags(c); err != nil {
-		return err
-	}
-	h, err := connect(c)
-	if err != nil {
-		return err
-	}
-	var rows []delivery.GitRepoRow
-	namespace, err := h.listed(c, func(namespace string) error {
-		rows = nil
-		return notServed(each(c.Context, h, kindGitRepo, namespace, metav1.ListOptions{}, func(repo *fleet.GitRepo) error {
-			rows = append(rows, delivery.GitRepoRowOf(repo))
-			return nil
-		}))
-	})
-	if err != nil {
-		return fmt.Errorf("listing GitRepos: %w", err)
-	}
+	return rowLister[fleet.GitRepo, delivery.GitRepoRow]{
+		kind: kindGitRepo, plural: "GitRepos", rowOf: delivery.GitRepoRowOf, sort: sortGitRepos, print: printGitRepos,
+	}.run(c)
+}
+
+func sortGitRepos(rows []delivery.GitRepoRow) {
 	slices.SortFunc(rows, func(a, b delivery.GitRepoRow) int {
 		return cmp.Or(cmp.Compare(a.Workspace, b.Workspace), cmp.Compare(a.Name, b.Name))
 	})
-	if len(rows) == 0 {
-		h.noteMissing(c, namespace)
-	}
-	return present(c, newItems(rows), func(out io.Writer) error { return printGitRepos(out, rows, namespace) })
 }
 
-func printGitRepos(out io.Writer, rows []delivery.GitRepoRow, namespace string) error {
+func printGitRepos(out io.Writer, rows []delivery.GitRepoRow, namespace string, now time.Time) error {
 	if len(rows) == 0 {
 		return nothing(out, "GitRepos", namespace)
 	}
@@ -80,7 +64,7 @@ func printGitRepos(out io.Writer, rows []delivery.GitRepoRow, namespace string) 
 		_, _ = fmt.Fprintln(table, "WORKSPACE\tNAME\tSTATE\tCOMMIT\tCLUSTERS READY\tAGE\tMESSAGE")
 		for _, r := range rows {
 			_, _ = fmt.Fprintf(table, "%s\t%s\t%s\t%.8s\t%s\t%s\t%s\n", r.Workspace, r.Name, stateWithPause(r.Row), orDash(r.Commit),
-				r.ReadyClusters, ago(&r.Created, time.Now()), orDash(cut(r.Message, widthCell)))
+				r.ReadyClusters, ago(&r.Created, now), orDash(cut(r.Message, widthCell)))
 		}
 	})
 }
