@@ -19,6 +19,10 @@ type Pin struct {
 	// They are for people and outlive the request; nothing is decided by them.
 	ApprovedBy string `json:"approvedBy,omitempty"`
 	Request    string `json:"request,omitempty"`
+	// PublicKey is the key behind Fingerprint, to which recovery files are sealed. Older pins get it from the running agent.
+	PublicKey string `json:"publicKey,omitempty"`
+	// Round is the Place.Round in which the key last connected, so that readmitting a Cluster does not recover a revoked key.
+	Round int `json:"round,omitempty"`
 }
 
 // Same says whether two pins are the same identity, whoever approved it.

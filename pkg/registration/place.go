@@ -85,6 +85,9 @@ func IsPlaceOf(ns *corev1.Namespace, c *fleet.Cluster) bool {
 	if err1 != nil || err2 != nil || place.Next(c.Spec.Revoked).Round != round || ns.Name != names.ClusterPlace(c.Namespace, c.Name, round) {
 		return false
 	}
+	if IsAdopted(ns, c) {
+		return true
+	}
 	if owner, ok := names.ParseOwnerRef(ns.Annotations[names.OwnerAnnotation]); ok {
 		return owner.UID == string(c.UID)
 	}

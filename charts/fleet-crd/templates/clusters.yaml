@@ -1364,6 +1364,14 @@ spec:
                       created with, from its GENERATION environment variable.
                     maxLength: 64
                     type: string
+                  hubAddress:
+                    description: A digest of the hub URL and CA that the agent uses.
+                    maxLength: 64
+                    type: string
+                  hubAddressError:
+                    description: Why the agent cannot use the hub's new URL or CA.
+                    maxLength: 256
+                    type: string
                   lastSeen:
                     description: When the agent last checked in.
                     format: date-time
@@ -1376,6 +1384,11 @@ spec:
                     description: The namespace of the agent on its cluster.
                     maxLength: 253
                     nullable: true
+                    type: string
+                  publicKey:
+                    description: The agent's public key, in base64. The hub uses it
+                      only if it matches the pinned fingerprint.
+                    maxLength: 64
                     type: string
                   upgrade:
                     description: Why a new agent pod has not taken over. Empty unless

@@ -112,6 +112,15 @@ type AgentStatus struct {
 	Upgrade *AgentUpgradeStatus `json:"upgrade,omitempty"`
 	// The bundles that the agent manages. Unset until the agent has listed them.
 	Bundles *AgentBundles `json:"bundles,omitempty"`
+	// A digest of the hub URL and CA that the agent uses.
+	// +kubebuilder:validation:MaxLength=64
+	HubAddress string `json:"hubAddress,omitempty"`
+	// Why the agent cannot use the hub's new URL or CA.
+	// +kubebuilder:validation:MaxLength=256
+	HubAddressError string `json:"hubAddressError,omitempty"`
+	// The agent's public key, in base64. The hub uses it only if it matches the pinned fingerprint.
+	// +kubebuilder:validation:MaxLength=64
+	PublicKey string `json:"publicKey,omitempty"`
 }
 
 // AgentBundles are the bundles that an agent has to do with, its own apart.

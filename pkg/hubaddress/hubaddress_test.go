@@ -1,0 +1,37 @@
+package hubaddress
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/config"
+	"github.com/rancher/fleet/pkg/names"
+)
+
+func TestAnnounce(t *testing.T) {
+	annotation := ""
+	for _, step := range []struct {
+		name, configured, used, choice string
+		moves                          bool
+	}{
+		{"an upgrade keeps a site's own address", "a", "site", "", false},
+		{"follow overrides that", "a", "site", Follow, true},
+		{"an empty URL is no change", "", "site", "", false},
+		{"nor is its return", "a", "site", "", false},
+		{"changed", "b", "site", "", true},
+		{"opted out", "b", "site", Keep, false},
+		{"moved", "b", "b/", "", false},
+		{"fell back", "b", "site", "", true},
+	} {
+		var c fleet.Cluster
+		c.Annotations = map[string]string{names.HubAddressAnnotation: step.choice}
+		c.Status.Agent.HubAddress = Address{URL: step.used}.Digest()
+		annotation = Announce(annotation, &c, config.Config{APIServerURL: step.configured}, nil)
+		a, ok := Parse(annotation)
+		require.True(t, ok)
+		assert.Equal(t, step.moves, a.MoveTo != nil, step.name)
+	}
+}
