@@ -15,6 +15,7 @@ const (
 	deleteNamespaceAnnotation = names.Prefix + "delete-namespace"
 	commitAnnotation          = names.Prefix + "commit"
 	originAnnotation          = names.Prefix + "origin"
+	deploymentIDAnnotation    = names.Prefix + "deployment-id"
 )
 
 func (d *Deployer) annotations(job Job) map[string]string {
@@ -27,6 +28,9 @@ func (d *Deployer) annotations(job Job) map[string]string {
 	}
 	if job.Origin != "" {
 		all[originAnnotation] = job.Origin
+	}
+	if job.DeploymentID != "" {
+		all[deploymentIDAnnotation] = job.DeploymentID
 	}
 	if job.Options.DeleteNamespace {
 		all[deleteNamespaceAnnotation] = "true"

@@ -22,6 +22,8 @@ type Job struct {
 	// Origin says which hub wants it, and for which life of a Cluster; empty where that is not known. It is recorded with the
 	// release.
 	Origin string
+	// DeploymentID is stored with the release, so that a restored hub does not deploy it again.
+	DeploymentID string
 	// Files are the bundle's resources.
 	Files []content.File
 	// Chart is how the chart's repository is reached, where the chart does not come with the files.

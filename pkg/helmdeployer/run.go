@@ -30,6 +30,9 @@ func (op *operation) run() (*release.Release, error) {
 	if err := op.checkPruning(); err != nil {
 		return nil, fmt.Errorf("release %s/%s: %w", op.namespace, op.name, err)
 	}
+	if op.isDeployedForAnotherHub() {
+		return op.last, op.d.setOrigin(op.ctx, op.records, op.owner, op.last, op.job.Origin)
+	}
 	if err := op.retain(); err != nil {
 		return nil, fmt.Errorf("release %s/%s: %w", op.namespace, op.name, err)
 	}

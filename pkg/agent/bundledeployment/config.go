@@ -54,6 +54,7 @@ type Deployer interface {
 	Load(ctx context.Context, releaseID string, owner helmdeployer.Owner) (helmdeployer.Release, error)
 	Recorded(ctx context.Context, releaseID string) (bool, error)
 	Overtaken(ctx context.Context, releaseID string) (bool, error)
+	Inherit(ctx context.Context, owner helmdeployer.Owner, origin string) error
 	Correct(ctx context.Context, releaseID string, owner helmdeployer.Owner, how fleet.CorrectDrift) (helmdeployer.Release, error)
 	List(ctx context.Context) ([]helmdeployer.Deployed, error)
 	Proven(ctx context.Context, release helmdeployer.Deployed) (bool, error)

@@ -70,8 +70,8 @@ func (p *pass) job(ctx context.Context) (helmdeployer.Job, error) {
 		return helmdeployer.Job{}, err
 	}
 	return helmdeployer.Job{
-		Origin: origin,
-		Name:   p.bd.Name, ManifestID: manifestOf(p.bd.Spec.DeploymentID), Commit: p.bd.Labels[fleet.CommitLabel],
+		Origin: origin, DeploymentID: p.bd.Spec.DeploymentID,
+		Name: p.bd.Name, ManifestID: manifestOf(p.bd.Spec.DeploymentID), Commit: p.bd.Labels[fleet.CommitLabel],
 		Files: files, Chart: access, Options: options, Release: p.status.Release,
 		Agent: isAgent(p.bd, p.session),
 	}, nil

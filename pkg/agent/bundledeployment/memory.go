@@ -28,6 +28,8 @@ type note struct {
 	due bool
 	// resumed says that what an earlier process may have begun is dealt with.
 	resumed bool
+	// inherited is set once a restored release belongs to the current hub.
+	inherited bool
 	// copied is the session in which the downstream resources were last compared.
 	copied *attached
 	// cleared is the version whose copies are all that there are.

@@ -45,7 +45,7 @@ func (p *pass) run(ctx context.Context) error {
 	if err != nil && !p.isDue() { // a version that is due may replace what cannot be read
 		return errors.Join(p.failed(err), p.report(ctx))
 	}
-	err = p.resume(ctx)
+	err = errors.Join(p.resume(ctx), p.inherit(ctx))
 	err = errors.Join(err, p.bringUp(ctx, missing))
 	err = errors.Join(err, p.oversee(ctx))
 	if err = errors.Join(err, p.report(ctx)); err != nil {
