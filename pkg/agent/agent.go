@@ -140,6 +140,7 @@ func work(ctx context.Context, cfg *rest.Config, client kubernetes.Interface, o 
 			both.Go(func() { bundles.attach(ctx, session, events.Refused) })
 			both.Wait()
 		},
+		StatusChanged: func() { wake(bundles.told) },
 	})
 	return supervisor.Run(ctx)
 }

@@ -48,6 +48,8 @@ type Listener struct {
 	// again.
 	Failing func(err error)
 	Beating func()
+	// Announced receives the hub's announcement after each heartbeat. It may be nil.
+	Announced func(annotation string)
 }
 
 // Run beats until the context ends.

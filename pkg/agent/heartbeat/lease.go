@@ -54,6 +54,9 @@ func (b *beat) once(ctx context.Context) time.Duration {
 	b.trouble.passed()
 	b.options.Metrics.HeartbeatSent()
 	b.options.Metrics.Contact(b.options.Clock.Now())
+	if b.listener.Announced != nil {
+		b.listener.Announced(b.lease.Annotations[names.AnnouncementAnnotation])
+	}
 	b.lookForRenewal(ctx)
 	return pace.Jitter(b.options.Interval, b.options.Random)
 }

@@ -49,6 +49,11 @@ func (r *report) once(ctx context.Context) time.Duration {
 		Namespace:  r.options.Namespace,
 		Version:    registration.AgentText(r.options.Version),
 		Generation: registration.AgentText(r.options.Generation),
+		HubAddress: r.session.Address,
+		PublicKey:  r.session.PublicKey,
+	}
+	if r.session.AddressError != nil {
+		status.HubAddressError = r.session.AddressError()
 	}
 	if r.options.Upgrade != nil {
 		status.Upgrade = r.options.Upgrade()

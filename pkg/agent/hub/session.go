@@ -11,4 +11,8 @@ type Session struct {
 	Digest, Fingerprint string
 	// IssuedAt and Expires are zero where the token does not say.
 	IssuedAt, Expires time.Time
+	// Address is the digest of the hub's URL and CA, and PublicKey is the agent's key.
+	Address, PublicKey string
+	// AddressError returns why the hub's new address cannot be used. It may be nil.
+	AddressError func() string
 }

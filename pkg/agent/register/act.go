@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/rancher/fleet/pkg/agent/pace"
 	"github.com/rancher/fleet/pkg/names"
 )
 
@@ -34,6 +33,9 @@ func (s *Supervisor) act(ctx context.Context, d Decision) error {
 		s.handshake.stop()
 		s.handshake = nil
 	}
+	if err := s.maintainLink(ctx); err != nil {
+		return err
+	}
 	if d.DropBootstrap {
 		return s.dropBootstrap(ctx)
 	}
@@ -54,12 +56,17 @@ func (s *Supervisor) startWork(ctx context.Context) {
 		s.report.warning(topicCredential, EventCredentialInvalid, err.Error(), "The stored credential cannot be used: "+err.Error())
 		return
 	}
+	session.PublicKey, session.AddressError = s.publicKey, s.addressError
 	server := s.held.stored.server
 	events := Events{
 		Refused: func() { offer(s.refused, key) },
 		Renewed: func(token string) { offer(s.renewed, renewedToken{key: key, token: token}) },
-		Failing: func(err error) { s.report.heartbeatFails(server, err) },
-		Beating: func() { s.report.settled(topicHeartbeat) },
+		Failing: func(err error) {
+			s.report.heartbeatFails(server, err)
+			offer(s.failing, key)
+		},
+		Announced: func(annotation string) { s.onAnnouncement(key, annotation) },
+		Beating:   func() { s.report.settled(topicHeartbeat) },
 	}
 	s.Metrics.Credential(session.Expires)
 	s.work = launch(ctx, key, func(ctx context.Context) struct{} {
@@ -99,17 +106,22 @@ func (s *Supervisor) startHandshake(ctx context.Context, anew bool) error {
 			return err
 		}
 	}
-	h := &handshake{
-		order: s.bootstrap.order, store: s.store, report: s.report,
-		self:      self{Hostname: s.Hostname, Version: s.Version},
-		userAgent: s.UserAgent, pace: s.Pace, clock: s.Clock, random: s.Random, metrics: s.Metrics,
-	}
+	h := s.newHandshake(s.bootstrap.order)
+	h.rejectedBefore = s.bootstrap.refusals > 0
 	id := s.bootstrap.id
 	s.handshake = launch(ctx, id, func(ctx context.Context) handshakeResult {
 		c, err := h.run(ctx)
 		return handshakeResult{id: id, stored: c, err: err}
 	})
 	return nil
+}
+
+func (s *Supervisor) newHandshake(o order) *handshake {
+	return &handshake{
+		order: o, store: s.store, report: s.report,
+		self:      self{Hostname: s.Hostname, Version: s.Version},
+		userAgent: s.UserAgent, pace: s.Pace, clock: s.Clock, random: s.Random, metrics: s.Metrics,
+	}
 }
 
 func (s *Supervisor) handshakeEnded(ctx context.Context, result handshakeResult) {
@@ -119,13 +131,14 @@ func (s *Supervisor) handshakeEnded(ctx context.Context, result handshakeResult)
 	case ctx.Err() != nil:
 	default:
 		s.bootstrap.refused = result.id
-		s.bootstrap.retryAt = s.Clock.Now().Add(pace.Jitter(s.Pace.RefusedRetry, s.Random))
+		s.bootstrap.retryAt = s.Clock.Now().Add(s.rejectedPause(s.Pace.RefusedRetry, s.bootstrap.refusals))
+		s.bootstrap.refusals++
 		reason := EventRegistrationFailed
 		if errors.Is(result.err, errTokenRefused) {
 			reason = EventBootstrapRefused
 		}
 		s.report.warning(topicBootstrap, reason, result.id, fmt.Sprintf(
-			"Secret %s/%s: %v; waiting for a new token and retrying this one every %s",
+			"Secret %s/%s: %v; waiting for a new token and retrying this one after %s, then with backoff",
 			s.Namespace, names.AgentBootstrapSecret, result.err, s.Pace.RefusedRetry))
 	}
 }

@@ -19,8 +19,12 @@ type testResult struct {
 // startTest tries the stored credential.
 func (s *Supervisor) startTest(ctx context.Context) {
 	key, c, mode := s.held.key, s.held.stored, s.settings.TLSMode
+	try := s.try
+	if s.held.refusals > 0 {
+		try = s.tryOnce
+	}
 	s.test = launch(ctx, key, func(ctx context.Context) testResult {
-		state, err := s.try(ctx, c, mode)
+		state, err := try(ctx, c, mode)
 		return testResult{key: key, state: state, err: err}
 	})
 }
@@ -75,11 +79,15 @@ func (s *Supervisor) tested(result testResult) {
 	switch result.state {
 	case CredentialWorks:
 		s.held.backoff.Reset()
+		s.held.refusals = 0
 		s.report.logged(topicCredential, result.key, "The stored credential of "+where+" works")
 		return
 	case CredentialRefused:
 		s.report.warning(topicCredential, EventCredentialRefused, result.key, fmt.Sprintf(
 			"The hub rejects the stored credential of %s: %v", where, result.err))
+		s.held.testAt = s.Clock.Now().Add(s.rejectedPause(s.Pace.RetryFirst, s.held.refusals))
+		s.held.refusals++
+		return
 	default:
 		s.report.warning(topicCredential, EventHubUnreachable, result.key, fmt.Sprintf(
 			"Keeping the stored credential of %s; the hub cannot be reached: %v", where, result.err))

@@ -40,6 +40,8 @@ type handshake struct {
 	clock     clock.Clock
 	random    pace.Random
 	metrics   *metrics.Metrics
+	// rejectedBefore means that another 401 for this token needs no confirmation.
+	rejectedBefore bool
 
 	hub *hub.Client
 	id  registration.Identity

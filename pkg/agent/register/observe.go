@@ -22,6 +22,8 @@ type held struct {
 	// testAt is when it is to be tried next.
 	testAt  time.Time
 	backoff pace.Backoff
+	// refusals counts the rejections since it last worked.
+	refusals int
 }
 
 // bootstrap is the bootstrap secret and what is known of it.
@@ -34,6 +36,8 @@ type bootstrap struct {
 	// refused is the id of one whose token the hub refuses, retryAt when it is tried again.
 	refused string
 	retryAt time.Time
+	// refusals counts the rejections since it last worked.
+	refusals int
 }
 
 // step looks at what there is, decides, and acts.
@@ -146,7 +150,7 @@ func (s *Supervisor) observeBootstrap(secret *corev1.Secret) {
 	}
 	b.id = b.order.key + "/" + string(secret.UID)
 	if b.id == s.bootstrap.refused {
-		b.refused = b.id
+		b.refused, b.refusals = b.id, s.bootstrap.refusals
 		if s.Clock.Now().Before(s.bootstrap.retryAt) {
 			b.state, b.retryAt = BootstrapRefused, s.bootstrap.retryAt
 		}

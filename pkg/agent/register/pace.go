@@ -12,7 +12,7 @@ type Pace struct {
 	RetryFirst, RetryMax time.Duration
 	// Confirm is the least time between two 401 before they are believed: a server that restarts may say it once.
 	Confirm time.Duration
-	// RefusedRetry is how often a bootstrap token is tried again that the hub has refused.
+	// RefusedRetry is the first pause before a rejected bootstrap token is retried; see rejectedFactor.
 	RefusedRetry time.Duration
 	// ProveFor is how long a new credential may be refused before that is believed: its permissions take a moment.
 	ProveFor time.Duration

@@ -30,7 +30,7 @@ func bootstrapWords(s Situation, d Decision) string {
 	case s.Bootstrap == BootstrapUnusable:
 		return secret + " cannot be used, waiting for it to change"
 	case s.Bootstrap == BootstrapRefused:
-		return "the hub rejects the token of " + secret + ", waiting for a new token (retrying every minute)"
+		return "the hub rejects the token of " + secret + ", waiting for a new token (retrying with backoff)"
 	case d.Action == ActionWaitForBootstrap:
 		return "there is no " + secret + ", waiting for one"
 	}

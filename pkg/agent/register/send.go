@@ -24,7 +24,7 @@ func (h *handshake) send(ctx context.Context, a attempt) error {
 		pause := backoff.Next()
 		err := h.hub.CreateRequest(ctx, req)
 		answer := hub.AnswerOf(err)
-		if doubt.settled(answer, h.clock.Now()) {
+		if doubt.settled(answer, h.clock.Now()) || h.rejectedBefore && answer == hub.Unauthorized {
 			return errTokenRefused
 		}
 		switch answer {

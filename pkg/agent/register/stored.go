@@ -22,6 +22,7 @@ type stored struct {
 
 	server, token string
 	ca            []byte
+	fallback      fallback
 }
 
 // newStored is a credential that the hub has just given.
@@ -63,6 +64,7 @@ func readStored(secret *corev1.Secret) (stored, error) {
 		server:              cfg.Host,
 		token:               cfg.BearerToken,
 		ca:                  cfg.CAData,
+		fallback:            readFallback(secret.Data),
 	}
 	if err := c.validate(); err != nil {
 		return stored{}, fmt.Errorf("Secret %s/%s: %w", secret.Namespace, secret.Name, err)
@@ -100,6 +102,7 @@ func (c stored) data() map[string][]byte {
 		registration.KeyClusterNamespace:    []byte(c.workspace),
 		registration.KeyClusterName:         []byte(c.cluster),
 	}
+	c.fallback.addTo(data)
 	if c.order != "" {
 		data[registration.KeyBootstrapDigest] = []byte(c.order)
 	}
@@ -128,5 +131,6 @@ func (c stored) session(tlsMode, userAgent, fingerprint string) (hub.Session, er
 		Fingerprint:         fingerprint,
 		IssuedAt:            claims.IssuedAt,
 		Expires:             claims.Expires,
+		Address:             c.address().Digest(),
 	}, nil
 }

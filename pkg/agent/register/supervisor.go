@@ -34,6 +34,8 @@ type Config struct {
 	Work func(ctx context.Context, session hub.Session, events Events)
 	// Metrics are nil where nothing is counted.
 	Metrics *metrics.Metrics
+	// StatusChanged requests a status report. It may be nil, and must not block.
+	StatusChanged func()
 
 	Pace   Pace
 	Clock  clock.WithTicker
@@ -49,6 +51,8 @@ type Events struct {
 	// Failing says why the hub hears nothing of this agent; Beating, that it does again.
 	Failing func(err error)
 	Beating func()
+	// Announced receives the hub's announcement after each heartbeat. It may be nil.
+	Announced func(annotation string)
 }
 
 // Supervisor keeps the agent registered.
@@ -57,7 +61,7 @@ type Supervisor struct {
 	store  *store
 	report *reporter
 
-	clusterUID, fingerprint string
+	clusterUID, fingerprint, publicKey string
 	// identified says that the key was looked at.
 	identified bool
 
@@ -75,9 +79,11 @@ type Supervisor struct {
 	test      *job[testResult]
 	renewal   *job[renewalResult]
 	work      *job[struct{}]
+	link      link
 
 	changed chan struct{}
 	refused chan string
+	failing chan string
 	renewed chan renewedToken
 	// lookAgain is when to look without a change, after the agent's own cluster has failed to answer; zero means never.
 	lookAgain time.Time
@@ -99,6 +105,7 @@ func NewSupervisor(c Config) *Supervisor {
 		report:  newReporter(c.Recorder, c.About),
 		changed: make(chan struct{}, 1),
 		refused: make(chan string, 1),
+		failing: make(chan string, 1),
 		renewed: make(chan renewedToken, 1),
 		trouble: pace.Backoff{First: c.Pace.RetryFirst, Max: c.Pace.RetryMax, Random: c.Random},
 	}
@@ -168,7 +175,7 @@ func (s *Supervisor) identify(ctx context.Context, snap snapshot) error {
 	case err != nil || !known:
 		return err
 	}
-	s.fingerprint, s.identified = id.Fingerprint(), true
+	s.fingerprint, s.publicKey, s.identified = id.Fingerprint(), id.PublicKey(), true
 	// Who approves a request on the hub compares this with what the hub shows.
 	s.report.logged(topicKey, s.fingerprint, fmt.Sprintf("This agent's key has the fingerprint %s", s.fingerprint))
 	return nil
@@ -201,6 +208,12 @@ func (s *Supervisor) await(ctx context.Context, watchErr <-chan error) error {
 	case result := <-s.renewal.result():
 		s.renewal = nil
 		s.renewalTested(ctx, result)
+	case result := <-s.link.job.result():
+		s.linkJobEnded(result)
+	case key := <-s.failing:
+		if s.held.stored.fallback.available(s.Clock.Now()) {
+			s.suspect(key)
+		}
 	case key := <-s.refused:
 		s.suspect(key)
 	case token := <-s.renewed:
@@ -233,5 +246,6 @@ func (s *Supervisor) stopAll() {
 	s.handshake.stop()
 	s.test.stop()
 	s.renewal.stop()
+	s.link.job.stop()
 	s.work.stop()
 }

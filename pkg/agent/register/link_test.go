@@ -1,0 +1,127 @@
+package register
+
+import (
+	"crypto/ed25519"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/rancher/fleet/pkg/agent/internal/apitest"
+	"github.com/rancher/fleet/pkg/agent/internal/hubtest"
+	"github.com/rancher/fleet/pkg/hubaddress"
+	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/recovery"
+	"github.com/rancher/fleet/pkg/registration"
+)
+
+func (a *agent) announce(announcement hubaddress.Announcement) {
+	annotation, err := json.Marshal(announcement)
+	require.NoError(a.t, err)
+	a.listener().Announced(string(annotation))
+}
+
+func anyCall(apitest.Call) bool { return true }
+
+func TestAgentTestsANewAddressSwitchesAndFallsBack(t *testing.T) {
+	old, w, a, c := registeredWorld(t, hubtest.Options{})
+	next := newHub(t, hubtest.Options{})
+	a.announce(hubaddress.Announcement{MoveTo: &hubaddress.Address{URL: next.URL(), CA: string(next.CA())}})
+	w.eventually("the failure is reported", func() bool { return w.events.count(EventHubAddressFailed) == 1 })
+	assert.Equal(t, old.URL(), w.stored().server)
+
+	next.Restore(c.token, old.AccountOf(c.token))
+	w.eventually("the agent switches", func() bool { return w.stored().server == next.URL() })
+	next.Guard("down", func(apitest.Call) int { return http.StatusBadGateway })
+	w.eventually("the agent falls back", func() bool {
+		a.listener().Failing(errors.New("down"))
+		return w.stored().server == old.URL()
+	})
+	assert.Equal(t, c.token, w.registered(a).token)
+}
+
+func TestAgentRecoversOnlyWithAValidFile(t *testing.T) {
+	old, w, a, c := registeredWorld(t, hubtest.Options{})
+	next := newHub(t, hubtest.Options{})
+	public, private, err := ed25519.GenerateKey(nil)
+	require.NoError(t, err)
+	id, err := registration.IdentityFrom(w.secret(names.AgentIdentitySecret).Data[registration.KeyPrivateKey])
+	require.NoError(t, err)
+	var file atomic.Value
+	var polls atomic.Int64
+	server := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
+		assert.Empty(t, r.Header.Get("Authorization"))
+		polls.Add(1)
+		_, _ = out.Write(file.Load().([]byte))
+	}))
+	defer server.Close()
+	publish := func(key ed25519.PrivateKey, b registration.Bootstrap) {
+		sealed, err := recovery.Seal(key, recovery.Recipient{Workspace: c.workspace, Cluster: c.cluster, PublicKey: id.PublicKey()},
+			recovery.Grant{Bootstrap: b, Issued: time.Now(), Expires: time.Now().Add(time.Hour)})
+		require.NoError(t, err)
+		file.Store(sealed)
+	}
+	awaitPolls := func() {
+		before := polls.Load()
+		w.eventually("the agent polls", func() bool { return polls.Load() > before+3 })
+	}
+
+	publish(ed25519.NewKeyFromSeed(make([]byte, 32)), next.Bootstrap())
+	a.announce(hubaddress.Announcement{RecoveryURL: server.URL, HubKey: public})
+	w.eventually("the key is pinned", func() bool { return public.Equal(w.stored().fallback.HubKey) })
+	a.stop()
+	assert.Zero(t, polls.Load(), "a connected agent does not poll")
+	old.Revoke(c.token)
+	a = w.start(brisk)
+	awaitPolls()
+	assert.Empty(t, next.Calls(anyCall), "a forged file")
+
+	revoked := next.Bootstrap()
+	next.Revoke(revoked.Token)
+	publish(private, revoked)
+	awaitPolls()
+	assert.Len(t, next.Calls(anyCall), 2, "a revoked file is tried once, with one confirmation")
+
+	publish(private, next.Bootstrap())
+	c = w.registered(a)
+	assert.Equal(t, next.URL(), c.server)
+
+	next.Revoke(c.token)
+	a.listener().Refused()
+	awaitPolls()
+	assert.Len(t, next.Requests(), 1, "a replayed file")
+}
+
+func TestRejectedAgentSettlesAtTwoRequestsAnHour(t *testing.T) {
+	h, w, a, c := registeredWorld(t, hubtest.Options{})
+	a.stop()
+	b := h.Bootstrap()
+	h.Revoke(c.token)
+	h.Revoke(b.Token)
+	w.putBootstrap(b)
+	// Default pauses with the shortest jitter. Each round runs what is due after them.
+	s := NewSupervisor(Config{
+		Client: w.client, Namespace: agentNamespace, Recorder: w.events, About: &corev1.ObjectReference{},
+		Pace: Pace{Confirm: time.Millisecond}, Random: func() float64 { return 0 },
+	})
+	require.NoError(t, s.prepare(t.Context()))
+	var before int
+	for range 15 {
+		before = len(h.Calls(anyCall))
+		s.held.testAt, s.bootstrap.retryAt = time.Time{}, time.Time{}
+		s.step(t.Context())
+		s.tested(<-s.test.result())
+		s.handshakeEnded(t.Context(), <-s.handshake.result())
+		s.test, s.handshake = nil, nil
+	}
+	assert.Len(t, h.Calls(anyCall), before+2)
+	assert.Greater(t, time.Until(s.held.testAt), time.Hour)
+	assert.Greater(t, time.Until(s.bootstrap.retryAt), time.Hour)
+}

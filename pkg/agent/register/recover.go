@@ -1,0 +1,116 @@
+package register
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/rancher/fleet/pkg/agent/hub"
+	"github.com/rancher/fleet/pkg/recovery"
+	"github.com/rancher/fleet/pkg/safetext"
+)
+
+// recoveryTimeout limits a registration with one recovery file, so that a corrected file is picked up.
+const recoveryTimeout = 2 * time.Minute
+
+// rescue looks for the hub at its previous address, and then for a recovery file.
+type rescue struct {
+	*Supervisor
+	// credential's fallback is updated with what the hub rejects, so that nothing is tried twice.
+	credential stored
+	config     settings
+}
+
+func (r *rescue) attempt(ctx context.Context) (stored, error) {
+	if f := r.credential.fallback; r.Clock.Now().Before(f.PreviousUntil) {
+		c, err := r.tryAddress(ctx, r.credential, f.Previous, r.config.TLSMode)
+		if err == nil {
+			// The previous address may be retired while the agent is back on it.
+			c.fallback.Previous = r.credential.address()
+			return c, nil
+		}
+		if hub.AnswerOf(err) != hub.Unreachable {
+			r.credential.fallback.PreviousUntil = time.Time{}
+		}
+	}
+	base := r.credential.fallback.RecoveryURL
+	if base == "" {
+		return stored{}, errors.New("the hub has no recoveryURL")
+	}
+	c, err := r.recoverFrom(ctx, base)
+	if err != nil && ctx.Err() == nil {
+		failure := safetext.StableError(err.Error(), maxMessage)
+		r.report.warning(topicLink, EventRecoveryFailed, failure, fmt.Sprintf("Waiting for a valid recovery file at %s: %s", base, failure))
+	}
+	return c, err
+}
+
+func (r *rescue) recoverFrom(ctx context.Context, base string) (stored, error) {
+	old := r.credential
+	id, _, err := r.store.knownIdentity(ctx)
+	if err != nil {
+		return stored{}, err
+	}
+	verifier := recovery.Verifier{HubKey: old.fallback.HubKey, Identity: id, Workspace: old.workspace, Cluster: old.cluster, LastUsed: old.fallback.LastFile}
+	file, err := download(ctx, base, verifier.Recipient().FileName())
+	if err != nil {
+		return stored{}, err
+	}
+	grant, err := verifier.Open(file, r.Clock.Now())
+	if err != nil {
+		return stored{}, err
+	}
+	c, err := r.registerWith(ctx, grant)
+	if err == nil && (c.workspace != old.workspace || c.cluster != old.cluster) {
+		r.credential.fallback.LastFile = grant.Issued
+		return stored{}, fmt.Errorf("the hub granted another cluster, %s/%s", c.workspace, c.cluster)
+	}
+	if errors.Is(err, errTokenRefused) {
+		r.credential.fallback.LastFile = grant.Issued
+	}
+	// The order is kept, so that a chart upgrade that repeats the original bootstrap Secret is still recognized.
+	c.order, c.fallback = old.order, fallback{RecoveryURL: base, HubKey: old.fallback.HubKey, LastFile: grant.Issued}
+	return c, err
+}
+
+// registerWith writes no bootstrap Secret, so nothing is left behind if the old credential starts working again.
+func (r *rescue) registerWith(ctx context.Context, grant recovery.Grant) (stored, error) {
+	config := r.config
+	config.ClientID = grant.ClientID
+	o, err := newOrder(&corev1.Secret{Data: grant.Bootstrap.SecretData()}, config, r.clusterUID)
+	if err != nil {
+		return stored{}, errors.Unwrap(err) // there is no Secret to name
+	}
+	ctx, cancel := context.WithTimeout(ctx, recoveryTimeout)
+	defer cancel()
+	return r.newHandshake(o).run(ctx)
+}
+
+// download sends no credential, and follows no redirect: the server is not trusted to direct requests from inside the cluster.
+func download(ctx context.Context, base, name string) ([]byte, error) {
+	address, err := url.JoinPath(base, name)
+	if err != nil {
+		return nil, err
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+	if err != nil {
+		return nil, err
+	}
+	request.Close = true
+	client := http.Client{Timeout: hub.CallTimeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	response, err := client.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = response.Body.Close() }()
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%s: HTTP status %d", name, response.StatusCode)
+	}
+	return io.ReadAll(io.LimitReader(response.Body, recovery.MaxFileSize+1))
+}
