@@ -126,6 +126,12 @@ clusterOnDeleteTimeout: 5m
 # unlimited. A Bundle's rolloutStrategy.maxRemoved overrides it.
 maxRemoved: null
 
+# Where token-joined agents look for a recovery file once their credential stops working: an http or https URL that
+# outlives this hub. Empty disables recovery.
+recoveryURL: ""
+# Issue recovery files for disconnected clusters and serve them on Service fleet-recovery.
+serveRecovery: false
+
 global:
   cattle:
     # Pull Secrets in the release namespace, as a list of {name: …}. Used for the controller, and by default for agents.

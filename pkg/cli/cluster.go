@@ -33,6 +33,8 @@ func clusterCommand() *cli.Command {
 			revokeCommand(),
 			readmitCommand(),
 			clusterApproveCommand(),
+			clusterAddressesCommand(),
+			clusterRecoverCommand(),
 			checkCommand(),
 		},
 	}

@@ -74,6 +74,7 @@ func connectionFlags(namespace string) []cli.Flag {
 func controllerCommand() *cli.Command {
 	flags := connectionFlags("namespace of the controller and its configuration")
 	flags = append(flags, &cli.BoolFlag{Name: "disable-bootstrap", Usage: "do not register the hub itself"})
+	flags = append(flags, &cli.StringFlag{Name: "recovery-bind-address", Usage: "issue recovery files for disconnected clusters and serve them on this address"})
 	flags = append(flags, checkFlag("the hub in this namespace is healthy"))
 	flags = append(flags, endpointFlags("FLEET_METRICS_BIND_ADDRESS", "FLEET_HEALTH_BIND_ADDRESS")...)
 	return &cli.Command{
@@ -107,7 +108,7 @@ func runController(c *cli.Context) error {
 	}
 	return controllers.Run(c.Context, controllers.Options{
 		Config: cfg, Names: names.NamespacesOf(namespace), Election: election,
-		Version: version.Version, Settings: settings,
+		Version: version.Version, Settings: settings, RecoveryAddress: c.String("recovery-bind-address"),
 		DisableBootstrap: c.Bool("disable-bootstrap"), TTLRequired: envBool(envTTLRequired), Workers: kindWorkers(os.Getenv),
 		MetricsAddress: metricsAddress(c), HealthAddress: healthAddress(c),
 	})

@@ -23,6 +23,7 @@ import (
 	"github.com/rancher/fleet/pkg/controllers/manageagent"
 	"github.com/rancher/fleet/pkg/controllers/provenance"
 	"github.com/rancher/fleet/pkg/controllers/telemetry"
+	"github.com/rancher/fleet/pkg/hubidentity"
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/kube/clientfactory"
 	"github.com/rancher/fleet/pkg/kube/process"
@@ -49,12 +50,14 @@ type parts struct {
 	hubUID   string
 	proof    *provenance.Proof
 	agents   *agentbundle.Ledger
+	identity *hubidentity.Source
 }
 
 // register sets all controllers up, in the order in which they see a changed object. It returns what is to run beside
 // them.
 func register(ctx context.Context, hub *clientfactory.Hub, o Options, hubUID string) ([]func(context.Context), error) {
 	p := parts{hub: hub, options: o, source: hubconfig.NewSource(o.Version), hubUID: hubUID, agents: agentbundle.NewLedger()}
+	p.identity = &hubidentity.Source{}
 	base := o.Settings
 	base.DefaultImage = hubconfig.Default(o.Version).AgentImage
 	p.settings = func(c hubconfig.Config) agentmanifest.Settings { return base.WithConfig(c) }
@@ -88,7 +91,8 @@ func register(ctx context.Context, hub *clientfactory.Hub, o Options, hubUID str
 	if err != nil {
 		return nil, err
 	}
-	background := append(registerClusters(ctx, p), p.proof.Run)
+	serveRecovery := registerRecovery(ctx, p)
+	background := append(registerClusters(ctx, p), serveRecovery, p.proof.Run)
 	background = append(background, registerDelivery(ctx, p)...)
 	cleanup.Register(ctx, cleanup.Deps{
 		Clusters: hub.Fleet.Cluster(), Registrations: hub.Fleet.ClusterRegistration(), Tokens: hub.Fleet.ClusterRegistrationToken(),
@@ -116,14 +120,14 @@ func registerClusters(ctx context.Context, p parts) []func(context.Context) {
 
 	cluster.Register(ctx, cluster.Deps{
 		Clusters: clusters, Registrations: requests, Tokens: tokens, Bundles: bundles, Namespaces: hub.Core.Namespace(),
-		Deployments: hub.Fleet.BundleDeployment(), Config: p.source,
+		Deployments: hub.Fleet.BundleDeployment(), Config: p.source, Announcement: p.firstAnnouncement,
 		ClusterDefinition: kube.DefinitionOf(hub.Dynamic, names.ClusterDefinition), BundleDefinition: kube.DefinitionOf(hub.Dynamic, names.BundleDefinition),
 		Accounts: accounts, Leases: hub.Coordination.Lease(), Names: p.options.Names, Clock: clock,
 	})
 	imports := clusterimport.Register(ctx, clusterimport.Deps{
 		Clusters: clusters, Tokens: tokens, Bundles: bundles, Secrets: secrets, Accounts: accounts, Clients: hub.Clients,
 		Config: p.source, Settings: p.settings, Names: p.options.Names, Clock: clock, HubUID: p.hubUID,
-		Ended: p.metrics.ImportEnded, UserAgent: hub.Config.UserAgent, Presence: presence,
+		Ended: p.metrics.ImportEnded, UserAgent: hub.Config.UserAgent, Presence: presence, Identity: p.identity,
 	})
 	waiting := clusterregistration.Register(ctx, clusterregistration.Deps{
 		Registrations: requests, Clusters: clusters, Tokens: tokens, Accounts: accounts, Secrets: secrets, Namespaces: hub.Core.Namespace(),

@@ -41,6 +41,8 @@ type Options struct {
 	Workers map[schema.GroupVersionKind]int
 	// MetricsAddress and HealthAddress say where to serve, which may be the same; "0" serves nothing.
 	MetricsAddress, HealthAddress string
+	// RecoveryAddress is where to serve recovery files. Without it, the hub issues none.
+	RecoveryAddress string
 	// Clock is the real one unless a test says otherwise.
 	Clock clock.WithTicker
 	// Registry takes the metrics; nil makes one.

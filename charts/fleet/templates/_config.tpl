@@ -33,6 +33,9 @@ controller's default holds. */}}
 {{- $_ := set $config "webhookReceiverURL" (default "" .Values.webhookReceiverURL) -}}
 {{- $_ := set $config "githubURLPrefix" (default "" .Values.githubURLPrefix) -}}
 {{- $_ := set $config "clusterOnDelete" (default "keep" .Values.clusterOnDelete) -}}
+{{- with .Values.recoveryURL -}}
+{{- $_ := set $config "recoveryURL" . -}}
+{{- end -}}
 {{- if not (kindIs "invalid" .Values.maxRemoved) -}}
 {{- $_ := set $config "maxRemoved" .Values.maxRemoved -}}
 {{- end -}}

@@ -94,6 +94,9 @@ volumes:
 {{- if eq (toString (.Values.metrics).enabled) "false" -}}
 {{- $args = append $args "--disable-metrics" -}}
 {{- end -}}
+{{- if .Values.serveRecovery -}}
+{{- $args = append $args "--recovery-bind-address=:8082" -}}
+{{- end -}}
 {{- if eq (toString .Values.debug) "true" -}}
 {{- $args = concat $args (list "--debug" "--debug-level" (int .Values.debugLevel | toString)) -}}
 {{- end -}}

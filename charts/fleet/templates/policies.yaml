@@ -267,7 +267,7 @@ spec:
     - name: changes-the-hubs-own
       expression: >-
         request.userInfo.username != {{ squote $hub }} &&
-        ['fleet.cattle.io/identity', 'fleet.cattle.io/import', 'fleet.cattle.io/place'].exists(key,
+        ['fleet.cattle.io/identity', 'fleet.cattle.io/import', 'fleet.cattle.io/place', 'fleet.cattle.io/restored'].exists(key,
         request.operation == 'CREATE' ? object.metadata.?annotations[?key].hasValue() :
         object.metadata.?annotations[?key] != oldObject.metadata.?annotations[?key])
   validations:

@@ -52,6 +52,8 @@ type Deps struct {
 	Config                              *config.Source
 	Names                               names.Namespaces
 	Clock                               clock.PassiveClock
+	// Announcement is set on a new Lease, which saves the announce controller a write. It may be nil.
+	Announcement func(*fleet.Cluster) string
 }
 
 type handler struct {
@@ -171,6 +173,9 @@ func (h *handler) apply(cluster *fleet.Cluster, d decision) (*fleet.Cluster, err
 		}
 	}
 	if d.lease != nil {
+		if h.Announcement != nil && cluster.Spec.KubeConfigSecret == "" {
+			d.lease.Annotations[names.AnnouncementAnnotation] = h.Announcement(cluster)
+		}
 		if err := h.ensureLease(d.lease); err != nil {
 			return cluster, err
 		}

@@ -38,7 +38,7 @@ func (h *handler) places(cluster *fleet.Cluster, wanted func(round int) bool) ([
 	for _, ns := range all {
 		owner, ok := names.ParseOwnerRef(ns.Annotations[names.OwnerAnnotation])
 		round, err := registration.RoundOf(ns)
-		if ok && owner.UID == string(cluster.UID) && err == nil && ns.DeletionTimestamp == nil && wanted(round) &&
+		if (ok && owner.UID == string(cluster.UID) || registration.IsAdopted(ns, cluster)) && err == nil && ns.DeletionTimestamp == nil && wanted(round) &&
 			ns.Name == names.ClusterPlace(cluster.Namespace, cluster.Name, round) {
 			own = append(own, ns)
 		}

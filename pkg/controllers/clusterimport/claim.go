@@ -186,6 +186,9 @@ func (h *handler) look(ctx context.Context, d *clientfactory.Downstream, f facts
 	if ns != nil {
 		s.namespace, s.mark = ns, markOf(ns.Annotations)
 	}
+	if s.mark, err = h.inherit(f, s.mark); err != nil {
+		return s, err
+	}
 	me := h.me(f.cluster)
 	var holder *fleet.Cluster
 	if s.mark.readable && s.mark.owner.Hub == me.Hub && !s.mark.of(me) {

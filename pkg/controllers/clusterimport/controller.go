@@ -15,6 +15,7 @@ import (
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/config"
 	fleetv1 "github.com/rancher/fleet/pkg/generated/controllers/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/hubidentity"
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/kube/process"
 	"github.com/rancher/fleet/pkg/names"
@@ -55,6 +56,8 @@ type Deps struct {
 	Presence *process.APIMonitor
 	// HubUID is the UID of the hub's kube-system namespace.
 	HubUID string
+	// Identity names the hubs that this one was restored from.
+	Identity *hubidentity.Source
 	// UserAgent names the hub to the clusters that it calls.
 	UserAgent string
 	// Ended is told how each attempt at an import ended: "" for well, else the reason that condition Imported has. An attempt

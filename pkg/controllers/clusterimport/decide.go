@@ -70,6 +70,8 @@ type facts struct {
 	record          registration.Import
 	// imported says that the last import went through to its end.
 	imported bool
+	// restored means that the last import was done by the hub that this one was restored from.
+	restored bool
 	// options are the agent's; optionsError says what is wrong with them.
 	options      agentmanifest.Options
 	optionsError error
@@ -157,6 +159,8 @@ func decideImport(f facts, t target) plan {
 	switch {
 	case !f.imported && f.record.Time.IsZero():
 		return due("first import", false)
+	case f.restored:
+		return due("the hub was restored", true)
 	case f.record.Superseded:
 		return plan{action: install, reason: "the credentials from the last import were revoked", fresh: true, attempts: f.record.Attempts}
 	case !f.imported && tornDown(c):

@@ -23,6 +23,7 @@ func (h *handler) observe(cluster *fleet.Cluster) (facts, error) {
 	}
 	f.touch = h.Presence.At(f.now)
 	f.record, _ = registration.ImportOf(cluster.Annotations)
+	f.restored = !f.record.Time.IsZero() && f.record.Time.Before(h.Identity.Get().RestoredAt())
 	f.options, _, f.optionsError = agentmanifest.Effective(cluster, h.Settings(cfg))
 	if cluster.Spec.KubeConfigSecret == "" {
 		return f, nil
@@ -73,7 +74,7 @@ func fingerprint(f facts, tokenVersion string) string {
 		c.UID, c.Generation, c.Labels[names.ClusterManagementLabel], c.Annotations[names.ImportAnnotation],
 		c.Status.Namespace, deployed, c.Status.AgentConfigChanged, c.Status.APIServerURL, c.Status.APIServerCAHash, c.Status.AgentTLSMode,
 		c.Status.GarbageCollectionInterval, c.Status.Agent.Namespace,
-		conditionsOf(c), secret, tokenVersion, f.accountLives, f.optionsError, f.pullSecrets, hasLeftovers(f),
+		conditionsOf(c), secret, tokenVersion, f.accountLives, f.optionsError, f.pullSecrets, hasLeftovers(f), f.restored,
 		agentmanifest.Generation(f.options), f.config.APIServerURL, caHash(f.config.APIServerCA), f.config.AgentTLSMode,
 		f.config.GarbageCollectionInterval.Duration, f.config.Bootstrap.Namespace, f.config.Bootstrap.LocalAgentDisabled,
 	)

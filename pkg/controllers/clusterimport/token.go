@@ -31,6 +31,9 @@ func (h *handler) bootstrapFor(f facts, p plan) (*registration.Bootstrap, *fleet
 	if token.DeletionTimestamp != nil {
 		return nil, nil, nil
 	}
+	if h.isFromBackup(token) {
+		return nil, nil, h.replaceRestoredToken(c, token)
+	}
 	if !ownedBy(token, c) {
 		return nil, nil, &importError{reason: "ImportTokenTaken", err: fmt.Errorf(
 			"ClusterRegistrationToken %s exists and was not created for this cluster; delete it", name)}
@@ -71,9 +74,10 @@ func ends(token *fleet.ClusterRegistrationToken, f facts) bool {
 func (h *handler) createToken(c *fleet.Cluster, name string) error {
 	_, err := h.Tokens.Create(&fleet.ClusterRegistrationToken{
 		ObjectMeta: metav1.ObjectMeta{
-			Namespace: c.Namespace,
-			Name:      name,
-			Labels:    map[string]string{names.ManagedLabel: "true"},
+			Namespace:   c.Namespace,
+			Name:        name,
+			Labels:      map[string]string{names.ManagedLabel: "true"},
+			Annotations: h.issuerAnnotations(),
 			OwnerReferences: []metav1.OwnerReference{{
 				APIVersion: fleet.SchemeGroupVersion.String(), Kind: "Cluster", Name: c.Name, UID: c.UID,
 			}},

@@ -81,7 +81,7 @@ func TestTheNewClusterOfAnAgent(t *testing.T) {
 	assert.Empty(t, c.Spec.KubeConfigSecret)
 	pin, err := registration.PinOf(c.Annotations)
 	require.NoError(t, err)
-	assert.Equal(t, &registration.Pin{Fingerprint: agentKey.Fingerprint(), ClusterUID: downUID}, pin, "it is never open for a moment")
+	assert.Equal(t, &registration.Pin{Fingerprint: agentKey.Fingerprint(), PublicKey: agentKey.PublicKey(), ClusterUID: downUID}, pin, "it is never open for a moment")
 	assert.Equal(t, "HTTPS_PROXY", c.Spec.AgentEnvVars[0].Name)
 	assert.Len(t, c.Spec.AgentTolerations, 1)
 	assert.Equal(t, &[]corev1.LocalObjectReference{{Name: "pull"}}, c.Spec.AgentPullSecrets)

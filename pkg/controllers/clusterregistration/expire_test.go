@@ -174,7 +174,7 @@ func TestARequestIsCollectedOnlyAsItWasJudged(t *testing.T) {
 	assert.True(t, h.live("request-1").Status.Granted)
 	pin, err := registration.PinOf(h.clusters.Live(workspace, edge).Annotations)
 	require.NoError(t, err)
-	assert.Equal(t, registration.Pin{Fingerprint: agentKey.Fingerprint(), ClusterUID: downUID, ApprovedBy: "ann", Request: "request-1"}, *pin, "who approved it outlives the request")
+	assert.Equal(t, registration.Pin{Fingerprint: agentKey.Fingerprint(), PublicKey: agentKey.PublicKey(), ClusterUID: downUID, ApprovedBy: "ann", Request: "request-1"}, *pin, "who approved it outlives the request")
 }
 
 func TestACollectionThatFailsIsTriedAgain(t *testing.T) {

@@ -62,7 +62,7 @@ func offeredPin(r *fleet.ClusterRegistration) *registration.Pin {
 	if err != nil {
 		return nil
 	}
-	return &registration.Pin{Fingerprint: fingerprint, ClusterUID: r.Spec.Identity.ClusterUID}
+	return &registration.Pin{Fingerprint: fingerprint, ClusterUID: r.Spec.Identity.ClusterUID, PublicKey: r.Spec.Identity.PublicKey}
 }
 
 // boundPin is the identity of a request as it is bound, with who approved that.

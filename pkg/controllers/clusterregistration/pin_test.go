@@ -14,8 +14,8 @@ import (
 )
 
 func TestIdentityIsBoundNotClaimed(t *testing.T) {
-	mine := &registration.Pin{Fingerprint: agentKey.Fingerprint(), ClusterUID: downUID}
-	approvedBy := &registration.Pin{Fingerprint: agentKey.Fingerprint(), ClusterUID: downUID, ApprovedBy: "ann", Request: "request-1"}
+	mine := &registration.Pin{Fingerprint: agentKey.Fingerprint(), PublicKey: agentKey.PublicKey(), ClusterUID: downUID}
+	approvedBy := &registration.Pin{Fingerprint: agentKey.Fingerprint(), PublicKey: agentKey.PublicKey(), ClusterUID: downUID, ApprovedBy: "ann", Request: "request-1"}
 	bound := pinnedTo(agentKey, downUID)
 	boundToOther := pinnedTo(otherKey, downUID)
 	imported := importedWith(importUID, downUID)

@@ -102,7 +102,7 @@ func TestAPinOnUseIsCompletedByTheNextRequestOfItsKey(t *testing.T) {
 	onUse := annotated(names.IdentityAnnotation, registration.Pin{Fingerprint: agentKey.Fingerprint()}.Annotation())
 	d := decide(asked(request(), toCluster(cluster(onUse))))
 	require.Equal(t, grant, d.outcome, d.message)
-	assert.Equal(t, &registration.Pin{Fingerprint: agentKey.Fingerprint(), ClusterUID: downUID}, d.pin)
+	assert.Equal(t, &registration.Pin{Fingerprint: agentKey.Fingerprint(), PublicKey: agentKey.PublicKey(), ClusterUID: downUID}, d.pin)
 
 	d = decide(asked(request(withKey(otherKey, downUID)), toCluster(cluster(onUse))))
 	assert.Equal(t, "IdentityConflict", d.reason)

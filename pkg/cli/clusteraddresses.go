@@ -1,0 +1,155 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/config"
+	"github.com/rancher/fleet/pkg/hubaddress"
+	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/recovery"
+	"github.com/rancher/fleet/pkg/registration"
+)
+
+func hubNamespaceFlag() cli.Flag {
+	return &cli.StringFlag{Name: flagSystem, Value: names.DefaultSystemNamespace, Usage: "namespace of the hub's controller"}
+}
+
+func clusterAddressesCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "addresses",
+		Usage: "Show which agents use the hub's current URL and CA",
+		Description: "Run it after changing apiServerURL or apiServerCA to see when the old ones can be retired. It covers all workspaces.\n\n" +
+			"Examples:\n\n   fleet cluster addresses",
+		Flags:  append(contextFlags(), outputFlag(), hubNamespaceFlag()),
+		Action: showAddresses,
+	}
+}
+
+// States of a cluster during an address change.
+const (
+	addressMoved   = "Moved"
+	addressPending = "Pending"
+	addressFailed  = "Failed"
+	addressCustom  = "Custom"
+)
+
+// addressReport is the progress of an address change. Its JSON is a stable interface.
+type addressReport struct {
+	URL       string       `json:"url"`
+	Moved     int          `json:"moved"`
+	Remaining int          `json:"remaining"`
+	Custom    int          `json:"custom"`
+	Items     []addressRow `json:"items"`
+}
+
+type addressRow struct {
+	Workspace string `json:"workspace"`
+	Name      string `json:"name"`
+	State     string `json:"state"`
+	Message   string `json:"message,omitempty"`
+}
+
+func configuredAddress(c *cli.Context, h *hub) (hubaddress.Address, error) {
+	var cfg config.Config
+	stored, err := h.clients.CoreV1().ConfigMaps(c.String(flagSystem)).Get(c.Context, names.ControllerConfigMap, metav1.GetOptions{})
+	if err == nil {
+		cfg, _, err = config.Parse(stored.Data[names.ConfigKey], config.Config{})
+	}
+	if err != nil {
+		return hubaddress.Address{}, fmt.Errorf("reading ConfigMap %s/%s: %w", c.String(flagSystem), names.ControllerConfigMap, err)
+	}
+	return hubaddress.Configured(cfg), nil
+}
+
+func showAddresses(c *cli.Context) error {
+	if err := checkFlags(c); err != nil {
+		return err
+	}
+	h, err := connect(c)
+	if err != nil {
+		return err
+	}
+	address, err := configuredAddress(c, h)
+	if err != nil {
+		return err
+	}
+	clusters, err := readAll[fleet.Cluster](c.Context, h, kindCluster, metav1.NamespaceAll)
+	if err != nil {
+		return fmt.Errorf("listing clusters: %w", err)
+	}
+	report := addressReport{URL: address.URL, Items: []addressRow{}}
+	for i := range clusters {
+		if cluster := &clusters[i]; !registration.IsSkipped(cluster) && !cluster.Spec.Revoked && !cluster.Status.Agent.LastSeen.IsZero() {
+			wanted, err := addressFor(c.Context, h, cluster, address)
+			if err != nil {
+				return err
+			}
+			report.add(cluster, address, wanted)
+		}
+	}
+	return present(c, report, report.print)
+}
+
+// addressFor applies the overrides in an imported cluster's kubeconfig Secret.
+func addressFor(ctx context.Context, h *hub, c *fleet.Cluster, address hubaddress.Address) (hubaddress.Address, error) {
+	if c.Spec.KubeConfigSecret == "" || c.Status.Agent.HubAddress == address.Digest() {
+		return address, nil
+	}
+	secret, err := kube.Optional(h.clients.CoreV1().Secrets(registration.KubeconfigSecretNamespace(c)).Get(ctx, c.Spec.KubeConfigSecret, metav1.GetOptions{}))
+	if secret == nil {
+		return address, err
+	}
+	return hubaddress.Address{
+		URL: cmp.Or(strings.TrimSpace(string(secret.Data[registration.KeyAPIServerURL])), address.URL),
+		CA:  string(registration.HubCAOf(secret, []byte(address.CA))),
+	}, nil
+}
+
+func (r *addressReport) add(c *fleet.Cluster, configured, wanted hubaddress.Address) {
+	row, count := addressRow{Workspace: c.Namespace, Name: c.Name, State: addressPending}, &r.Remaining
+	switch agent := c.Status.Agent; {
+	case agent.HubAddress == configured.Digest():
+		row.State, count = addressMoved, &r.Moved
+	case agent.HubAddress == wanted.Digest():
+		row.State, row.Message, count = addressCustom, "its kubeconfig Secret sets the URL or CA: "+wanted.URL, &r.Custom
+	case c.Spec.KubeConfigSecret == "" && c.Annotations[names.HubAddressAnnotation] == hubaddress.Keep:
+		row.State, row.Message, count = addressCustom, "annotated with "+names.HubAddressAnnotation+"=keep", &r.Custom
+	case !recovery.IsConnected(c):
+		row.Message = "the agent is offline"
+	case agent.HubAddress == "":
+		row.Message = "the agent does not report its address; upgrade it"
+	case agent.HubAddressError != "":
+		row.State, row.Message = addressFailed, agent.HubAddressError
+	case c.Spec.KubeConfigSecret != "":
+		row.Message = "waiting for the import; see `fleet cluster explain`"
+	default:
+		row.Message = "if this lasts for several heartbeats, annotate the Cluster with " + names.HubAddressAnnotation + "=follow"
+	}
+	*count++
+	r.Items = append(r.Items, row)
+}
+
+func (r addressReport) print(out io.Writer) error {
+	verdict := "The old URL and CA can be retired."
+	if r.Remaining > 0 {
+		verdict = "Keep the old URL and CA working."
+	} else if r.Custom > 0 {
+		verdict = "The old URL and CA can be retired unless a Custom cluster uses them."
+	}
+	return columns(out, func(table io.Writer) {
+		_, _ = fmt.Fprintln(table, "WORKSPACE\tNAME\tSTATE\tMESSAGE")
+		for _, row := range r.Items {
+			_, _ = fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", row.Workspace, row.Name, row.State, orDash(printable(row.Message, maxSentence)))
+		}
+		_, _ = fmt.Fprintf(table, "\n%d of %d clusters have moved to %s. %s\n", r.Moved, r.Moved+r.Remaining, orDash(printable(r.URL, maxSentence)), verdict)
+	})
+}

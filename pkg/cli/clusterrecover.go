@@ -1,0 +1,178 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/urfave/cli/v2"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/hubaddress"
+	"github.com/rancher/fleet/pkg/hubidentity"
+	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/recovery"
+)
+
+// minRecoveryTTL is the shortest token lifetime that an API server grants.
+const minRecoveryTTL = 10 * time.Minute
+
+func clusterRecoverCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "recover",
+		Usage:     "Write recovery files for disconnected, token-joined clusters",
+		ArgsUsage: "[NAME]",
+		Description: "Publish the files at the hub's recoveryURL. Only the agent that a file is for can use it.\n" +
+			"After a restore, first repeat any revocation that is newer than the backup.\n\n" +
+			"Examples:\n\n   fleet cluster recover -A --dir /srv/www/fleet",
+		Flags: append(listFlags(), outputFlag(), hubNamespaceFlag(),
+			&cli.StringFlag{Name: "dir", Usage: "directory to write the files to (required)"},
+			&cli.DurationFlag{Name: "ttl", Value: recovery.DefaultTTL, Usage: "lifetime of the files, from 10m to 24h"}),
+		Action: recoverClusters,
+	}
+}
+
+// recoveryRow is the result for one cluster. Its JSON is a stable interface.
+type recoveryRow struct {
+	Workspace string `json:"workspace"`
+	Name      string `json:"name"`
+	File      string `json:"file,omitempty"`
+	Skipped   string `json:"skipped,omitempty"`
+}
+
+func recoverClusters(c *cli.Context) error {
+	typed, err := typedNames(c, 0, 1, "at most one cluster NAME")
+	if err != nil {
+		return err
+	}
+	w, err := newRecoveryWriter(c)
+	if err != nil {
+		return err
+	}
+	clusters, err := clustersToRecover(c, w.hub, typed)
+	if err != nil {
+		return err
+	}
+	var rows []recoveryRow
+	for i := range clusters {
+		row := recoveryRow{Workspace: clusters[i].Namespace, Name: clusters[i].Name}
+		to, err := recovery.RecipientOf(&clusters[i])
+		if err == nil {
+			row.File, err = w.write(c.Context, &clusters[i], to)
+		} else if len(typed) == 0 {
+			row.Skipped, err = err.Error(), nil
+		}
+		if err != nil {
+			return fmt.Errorf("no recovery file for cluster %s/%s: %w", row.Workspace, row.Name, err)
+		}
+		rows = append(rows, row)
+	}
+	return present(c, newItems(rows), func(out io.Writer) error {
+		return columns(out, func(table io.Writer) {
+			_, _ = fmt.Fprintln(table, "WORKSPACE\tNAME\tFILE")
+			for _, r := range rows {
+				_, _ = fmt.Fprintf(table, "%s\t%s\t%s\n", r.Workspace, r.Name, cmp.Or(r.File, "skipped, "+r.Skipped))
+			}
+		})
+	})
+}
+
+func clustersToRecover(c *cli.Context, h *hub, typed []object) (clusters []fleet.Cluster, err error) {
+	if len(typed) == 1 {
+		cluster, err := find[fleet.Cluster](c.Context, h, kindCluster, h.in(c, typed[0]))
+		if err != nil {
+			return nil, err
+		}
+		return []fleet.Cluster{*cluster}, nil
+	}
+	_, err = h.listed(c, func(namespace string) (err error) {
+		clusters, err = readAll[fleet.Cluster](c.Context, h, kindCluster, namespace)
+		return err
+	})
+	return clusters, err
+}
+
+type recoveryWriter struct {
+	hub         *hub
+	dir, system string
+	ttl         time.Duration
+	address     hubaddress.Address
+	identity    hubidentity.Identity
+}
+
+func newRecoveryWriter(c *cli.Context) (w recoveryWriter, err error) {
+	w = recoveryWriter{dir: c.String("dir"), system: c.String(flagSystem), ttl: c.Duration("ttl")}
+	if w.dir == "" {
+		return w, usagef("--dir is required: the directory to write the files to")
+	}
+	if w.ttl < minRecoveryTTL || w.ttl > recovery.MaxTTL {
+		return w, usagef("--ttl is %s: it must be from 10m to 24h", w.ttl)
+	}
+	if w.hub, err = connect(c); err != nil {
+		return w, err
+	}
+	if w.address, err = configuredAddress(c, w.hub); err != nil {
+		return w, err
+	}
+	if w.address.URL == "" {
+		return w, errors.New("the hub has no apiServerURL: set it in the values of the fleet chart")
+	}
+	secret, err := w.hub.clients.CoreV1().Secrets(w.system).Get(c.Context, names.HubIdentitySecret, metav1.GetOptions{})
+	if err == nil {
+		w.identity, err = hubidentity.Parse(secret.Data)
+	}
+	if err != nil {
+		return w, fmt.Errorf("reading the signing key in Secret %s/%s: %w", w.system, names.HubIdentitySecret, err)
+	}
+	return w, os.MkdirAll(w.dir, 0o755)
+}
+
+func (w recoveryWriter) write(ctx context.Context, cluster *fleet.Cluster, to recovery.Recipient) (string, error) {
+	values, err := w.createToken(ctx, cluster)
+	if err != nil {
+		return "", err
+	}
+	grant, err := recovery.NewGrant(cluster, values, w.address, names.NamespacesOf(w.system))
+	if err != nil {
+		return "", err
+	}
+	file, err := recovery.Seal(w.identity.Key, to, grant)
+	if err != nil {
+		return "", err
+	}
+	path := filepath.Join(w.dir, to.FileName())
+	return path, os.WriteFile(path, file, 0o644) // a web server must be able to read it
+}
+
+// createToken returns the Secret of a new token. Its name is unique, so that files published earlier stay valid.
+func (w recoveryWriter) createToken(ctx context.Context, cluster *fleet.Cluster) (values *corev1.Secret, err error) {
+	token := recovery.NewToken(cluster, w.ttl)
+	token.Name, token.GenerateName = "", token.Name+"-"
+	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(token)
+	if err != nil {
+		return nil, err
+	}
+	created, err := w.hub.resource(kindToken).Namespace(token.Namespace).Create(ctx, &unstructured.Unstructured{Object: content}, metav1.CreateOptions{})
+	if err != nil {
+		return nil, fmt.Errorf("creating a registration token: %w", err)
+	}
+	err = wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, time.Minute, false, func(ctx context.Context) (done bool, err error) {
+		values, err = kube.Optional(w.hub.clients.CoreV1().Secrets(token.Namespace).Get(ctx, created.GetName(), metav1.GetOptions{}))
+		return values != nil, err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("waiting for the Secret of token %s (is fleet-controller running?): %w", created.GetName(), err)
+	}
+	return values, nil
+}

@@ -1,0 +1,66 @@
+// Package announce keeps the hub's address, signing key and recovery URL current on the Leases of token-joined Clusters.
+package announce
+
+import (
+	"context"
+	"fmt"
+
+	coordination "github.com/rancher/wrangler/v3/pkg/generated/controllers/coordination.k8s.io/v1"
+	coordinationv1 "k8s.io/api/coordination/v1"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/config"
+	fleetv1 "github.com/rancher/fleet/pkg/generated/controllers/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/hubaddress"
+	"github.com/rancher/fleet/pkg/hubidentity"
+	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/registration"
+)
+
+const handlerName = "fleet-announce"
+
+// Deps are the dependencies of the controller.
+type Deps struct {
+	Clusters fleetv1.ClusterController
+	Leases   coordination.LeaseController
+	Config   *config.Source
+	Identity *hubidentity.Source
+}
+
+type handler struct{ Deps }
+
+// Register adds the controller's handlers.
+func Register(ctx context.Context, deps Deps) {
+	deps.Clusters.OnChange(ctx, handlerName, handler{deps}.onCluster)
+	deps.Config.Subscribe(handlerName, func(context.Context, config.Config) error { return kube.EnqueueAll(deps.Clusters) })
+	kube.WatchChanges(ctx, handlerName, func(before, now *coordinationv1.Lease) {
+		if now == nil || now.Annotations[names.ClusterAnnotation] == "" {
+			return
+		}
+		if before == nil || before.Annotations[names.AnnouncementAnnotation] != now.Annotations[names.AnnouncementAnnotation] {
+			deps.Clusters.EnqueueAfter(now.Annotations[names.ClusterNamespaceAnnotation], now.Annotations[names.ClusterAnnotation], 0)
+		}
+	}, deps.Leases)
+}
+
+func (h handler) onCluster(key string, c *fleet.Cluster) (*fleet.Cluster, error) {
+	if registration.IsSkipped(c) || c.Spec.Revoked || c.Status.Namespace == "" {
+		return c, nil
+	}
+	lease, err := kube.Optional(h.Leases.Cache().Get(c.Status.Namespace, names.HeartbeatLease))
+	if err != nil || lease == nil || lease.Annotations[names.ClusterNamespaceAnnotation] != c.Namespace || lease.Annotations[names.ClusterAnnotation] != c.Name {
+		return c, err
+	}
+	previous := lease.Annotations[names.AnnouncementAnnotation]
+	next := hubaddress.Announce(previous, c, h.Config.Get(), h.Identity.Get().PublicKey())
+	if next == previous {
+		return c, nil
+	}
+	lease = lease.DeepCopy()
+	lease.Annotations[names.AnnouncementAnnotation] = next
+	if _, err := h.Leases.Update(lease); err != nil {
+		return c, fmt.Errorf("announcing the hub's address to cluster %s: %w", key, err)
+	}
+	return c, nil
+}
