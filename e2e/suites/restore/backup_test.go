@@ -1,0 +1,79 @@
+package restore_test
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/rancher/fleet/e2e/stage"
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+)
+
+var (
+	bundleDeployments = fleet.SchemeGroupVersion.WithResource("bundledeployments")
+	leases            = coordinationv1.SchemeGroupVersion.WithResource("leases")
+	// backedUp lists owners before their dependents.
+	backedUp = []schema.GroupVersionResource{
+		corev1.SchemeGroupVersion.WithResource("namespaces"), stage.Clusters, stage.Tokens, stage.Registrations, stage.Bundles,
+		bundleDeployments, corev1.SchemeGroupVersion.WithResource("serviceaccounts"), corev1.SchemeGroupVersion.WithResource("secrets"),
+		rbacv1.SchemeGroupVersion.WithResource("roles"), rbacv1.SchemeGroupVersion.WithResource("rolebindings"), leases,
+	}
+)
+
+// backup is an object-level backup of Fleet's namespaces.
+type backup map[schema.GroupVersionResource][]unstructured.Unstructured
+
+func takeBackup(t *testing.T, hub *stage.Cluster) backup {
+	b := backup{}
+	for _, resource := range backedUp {
+		list, err := hub.Dynamic.Resource(resource).List(t.Context(), metav1.ListOptions{})
+		require.NoError(t, err)
+		b[resource] = slices.DeleteFunc(list.Items, func(o unstructured.Unstructured) bool {
+			return !strings.Contains(cmp.Or(o.GetNamespace(), o.GetName()), "fleet") || resource == leases && o.GetNamespace() == stage.SystemNamespace
+		})
+	}
+	return b
+}
+
+// restore creates the objects with new UIDs. With complete, it restores status and owner references too.
+func (b backup) restore(t *testing.T, hub *stage.Cluster, complete bool) {
+	uids := map[types.UID]types.UID{}
+	for _, resource := range backedUp {
+		for _, saved := range b[resource] {
+			object := saved.DeepCopy()
+			object.SetUID("")
+			object.SetResourceVersion("")
+			object.SetManagedFields(nil)
+			var owners []metav1.OwnerReference
+			for _, owner := range saved.GetOwnerReferences() {
+				if owner.UID = uids[owner.UID]; complete && owner.UID != "" {
+					owners = append(owners, owner)
+				}
+			}
+			object.SetOwnerReferences(owners)
+			client := hub.Dynamic.Resource(resource).Namespace(object.GetNamespace())
+			created, err := client.Create(t.Context(), object, metav1.CreateOptions{})
+			if apierrors.IsAlreadyExists(err) {
+				continue // the chart's
+			}
+			require.NoError(t, err)
+			uids[saved.GetUID()] = created.GetUID()
+			if status, ok := saved.Object["status"]; ok && complete && resource.Group == fleet.SchemeGroupVersion.Group {
+				created.Object["status"] = status
+				_, err = client.UpdateStatus(t.Context(), created, metav1.UpdateOptions{})
+				require.NoError(t, err)
+			}
+		}
+	}
+}

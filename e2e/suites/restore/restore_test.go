@@ -1,0 +1,136 @@
+package restore_test
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/rancher/fleet/e2e/lab"
+	"github.com/rancher/fleet/e2e/shim"
+	"github.com/rancher/fleet/e2e/stage"
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/names"
+)
+
+// The steps build on each other. None writes to a downstream cluster or restarts an agent.
+func TestClustersSurviveTheirHub(t *testing.T) {
+	f := newFixture(t)
+	before := f.workloads(t)
+	step := func(name string, run func(*testing.T)) {
+		require.True(t, t.Run(name, run))
+		require.Equal(t, before, f.workloads(t), name)
+	}
+	step("new URL and CA", f.changeAddress)
+	step("hub destroyed and restored with status", f.restoreDestroyedHub)
+	step("Cluster recreated", f.recreateCluster)
+	step("restored without status beside a live hub", f.restoreBesideLiveHub)
+	step("revoked", f.revoke)
+}
+
+func (f *fixture) changeAddress(t *testing.T) {
+	front := shim.Run(f.root, f.hub.HubURL, f.hub.HubCA)
+	f.setAddress(t, front.URL(), f.hub.HubCA)
+	out := f.awaitAddresses(t, "joined Failed")
+	require.Contains(t, out, "certificate")
+	require.Contains(t, out, "Keep the old URL")
+	f.deliver(t, "during-move", imported, joined)
+
+	f.setAddress(t, front.URL(), front.CA())
+	require.Contains(t, f.awaitAddresses(t, "2 of 2 clusters have moved"), "can be retired")
+	f.deliver(t, "after-move", imported, joined)
+}
+
+func (f *fixture) restoreDestroyedHub(t *testing.T) {
+	next := f.installHub(t, lab.New(f.root))
+	saved := takeBackup(t, f.hub.Hub)
+	delete(saved, leases) // so that only the restored status claims a connection
+	destroy(t, f.hub)
+	saved.restore(t, next.Hub, true)
+	f.hub = next
+	f.startController(t, f.recoveryAddress)
+	f.deliver(t, "after-restore", imported, joined)
+	f.awaitNoRecoveryTokens(t)
+
+	// The new hub also manages what the old one deployed.
+	require.NoError(t, f.hub.Hub.Dynamic.Resource(stage.Bundles).Namespace(stage.Workspace).Delete(t.Context(), "after-move", metav1.DeleteOptions{}))
+	for name, edge := range f.edges {
+		stage.AwaitWithin(t, timeout, "the uninstall on "+name, func(ctx context.Context) (bool, string, error) {
+			_, err := edge.Kube.AppsV1().Deployments("default").Get(ctx, "after-move", metav1.GetOptions{})
+			return apierrors.IsNotFound(err), fmt.Sprint(err), nil
+		})
+	}
+}
+
+func (f *fixture) recreateCluster(t *testing.T) {
+	stage.RequireFull(t, "it waits for a namespace to be deleted")
+	clusters := f.hub.Hub.Dynamic.Resource(stage.Clusters).Namespace(stage.Workspace)
+	saved, err := clusters.Get(t.Context(), joined, metav1.GetOptions{})
+	require.NoError(t, err)
+	require.NoError(t, clusters.Delete(t.Context(), joined, metav1.DeleteOptions{}))
+	stage.AwaitWithin(t, timeout, "the deletion", func(ctx context.Context) (bool, string, error) {
+		_, err := clusters.Get(ctx, joined, metav1.GetOptions{})
+		return apierrors.IsNotFound(err), fmt.Sprint(err), nil
+	})
+	backup{stage.Clusters: {*saved}}.restore(t, f.hub.Hub, false)
+	f.deliver(t, "after-recreate", joined)
+}
+
+func (f *fixture) restoreBesideLiveHub(t *testing.T) {
+	stage.RequireFull(t, "it starts a fifth control plane")
+	old := f.hub
+	f.hub = f.installHub(t, lab.New(f.root))
+	takeBackup(t, old.Hub).restore(t, f.hub.Hub, false)
+	f.startController(t, "")
+	f.deliver(t, "beside", imported)
+	_, err := old.AwaitCluster(stage.Until(t, timeout), stage.Workspace, imported, "given up by the old hub", func(c *fleet.Cluster) bool {
+		return stage.Condition(c.Status.Conditions, fleet.ClusterConditionImported).Reason == "AgentNamespaceTaken"
+	})
+	require.NoError(t, err)
+	_, err = old.AwaitConnected(stage.Until(t, timeout), stage.Workspace, joined)
+	require.NoError(t, err)
+
+	dir := t.TempDir()
+	out, err := f.cli(t.Context(), "recover", "-A", "--dir", dir)
+	require.NoError(t, err, out)
+	require.Contains(t, out, "imported skipped")
+	require.Contains(t, out, "joined "+dir)
+	destroy(t, old)
+	listener, err := net.Listen("tcp", f.recoveryAddress)
+	require.NoError(t, err)
+	server := &http.Server{Handler: http.FileServer(http.Dir(dir))}
+	go func() { _ = server.Serve(listener) }()
+	defer func() { _ = server.Close() }()
+	f.deliver(t, "after-static-files", imported, joined)
+	f.awaitNoRecoveryTokens(t)
+}
+
+// Readmitting a Cluster must not let the revoked key back in.
+func (f *fixture) revoke(t *testing.T) {
+	for _, revoked := range []bool{true, false} {
+		patch := fmt.Appendf(nil, `{"spec":{"revoked":%t}}`, revoked)
+		_, err := f.hub.Hub.Dynamic.Resource(stage.Clusters).Namespace(stage.Workspace).Patch(t.Context(), joined, types.MergePatchType, patch, metav1.PatchOptions{})
+		require.NoError(t, err)
+		_, err = f.hub.AwaitCluster(stage.Until(t, timeout), stage.Workspace, joined, string(patch), func(c *fleet.Cluster) bool {
+			return stage.IsTrue(c.Status.Conditions, fleet.ClusterConditionRevoked) == revoked && (revoked || !stage.Connected(c))
+		})
+		require.NoError(t, err)
+		out, err := f.cli(t.Context(), "recover", joined, "-n", stage.Workspace, "--dir", t.TempDir())
+		require.Error(t, err)
+		require.Contains(t, out, "revoked")
+		f.awaitNoRecoveryTokens(t)
+	}
+}
+
+func (f *fixture) awaitNoRecoveryTokens(t *testing.T) {
+	stage.AwaitWithin(t, timeout, "no recovery tokens", func(ctx context.Context) (bool, string, error) {
+		tokens, err := f.hub.Hub.Dynamic.Resource(stage.Tokens).List(ctx, metav1.ListOptions{LabelSelector: names.RecoveryLabel})
+		return err == nil && len(tokens.Items) == 0, "", err
+	})
+}
