@@ -88,13 +88,19 @@ type Look = func(ctx context.Context) (ok bool, seen string, err error)
 
 // Await looks until done says so or ctx ends. The error says what was awaited and what was seen last.
 func Await(ctx context.Context, what string, done Look) error {
-	return AwaitEvery(ctx, look, what, done)
+	// Long waits poll less often: polling would otherwise be most of an API server's work.
+	backoff := wait.Backoff{Duration: look, Factor: 1.1, Steps: 18}
+	return poll(ctx, backoff, what, done)
 }
 
 // AwaitEvery is Await for a look that costs something, with the pause between two of them.
 func AwaitEvery(ctx context.Context, pause time.Duration, what string, done Look) error {
+	return poll(ctx, wait.Backoff{Duration: pause}, what, done)
+}
+
+func poll(ctx context.Context, backoff wait.Backoff, what string, done Look) error {
 	var seen string
-	err := wait.PollUntilContextCancel(ctx, pause, true, func(ctx context.Context) (bool, error) {
+	err := backoff.DelayFunc().Until(ctx, true, true, func(ctx context.Context) (bool, error) {
 		ok, now, err := done(ctx)
 		if err != nil {
 			if ctx.Err() == nil { // else the end of the wait cut the look short, and it says nothing
