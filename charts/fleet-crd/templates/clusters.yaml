@@ -1319,6 +1319,14 @@ spec:
                 description: A registry to prefix image names with.
                 nullable: true
                 type: string
+              pruneReleases:
+                description: IDs from status.agent.leftovers of the releases to uninstall.
+                  "fleet cluster prune" sets and clears it.
+                items:
+                  maxLength: 64
+                  type: string
+                maxItems: 50
+                type: array
               redeployAgentGeneration:
                 description: Change this value to redeploy the agent.
                 format: int64
@@ -1380,6 +1388,51 @@ spec:
                     nullable: true
                     pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?Z$
                     type: string
+                  leftovers:
+                    description: Helm releases that no bundle manages any more and
+                      that the agent does not uninstall automatically.
+                    properties:
+                      count:
+                        description: The number of leftover releases.
+                        type: integer
+                      releases:
+                        description: The first 50 of them, sealed releases first.
+                        items:
+                          description: LeftoverRelease is a Helm release whose bundle
+                            is not assigned to the cluster.
+                          properties:
+                            bundle:
+                              description: The bundle that it was deployed for.
+                              maxLength: 64
+                              type: string
+                            error:
+                              description: Why the last attempt to prune it failed.
+                              maxLength: 256
+                              type: string
+                            id:
+                              description: Identifies the release in a prune request.
+                                It changes whenever the release does.
+                              maxLength: 64
+                              type: string
+                            keepResources:
+                              description: Pruning deletes only the release history,
+                                because the bundle set keepResources.
+                              type: boolean
+                            name:
+                              description: The name of the release.
+                              maxLength: 64
+                              type: string
+                            namespace:
+                              description: The namespace of the release.
+                              maxLength: 64
+                              type: string
+                            sealed:
+                              description: The release Secret is signed by this agent.
+                              type: boolean
+                          type: object
+                        maxItems: 50
+                        type: array
+                    type: object
                   namespace:
                     description: The namespace of the agent on its cluster.
                     maxLength: 253
@@ -1553,14 +1606,24 @@ spec:
               display:
                 description: Summary fields for kubectl and user interfaces.
                 properties:
+                  error:
+                    description: The state needs attention.
+                    type: boolean
+                  message:
+                    description: Why the cluster is not connected or receives no updates.
+                    type: string
                   readyBundles:
                     description: Ready and total bundles, as "x/y".
                     type: string
                   state:
-                    description: The worst state of a bundle, or WaitCheckIn before
-                      the agent's first check-in.
+                    description: The worst state of a bundle, WaitCheckIn before the
+                      agent's first check-in, or NotReady if the cluster is offline
+                      or revoked.
                     nullable: true
                     type: string
+                  transitioning:
+                    description: The cluster is joining or being deleted.
+                    type: boolean
                 type: object
               garbageCollectionInterval:
                 description: The garbage collection interval for orphaned Helm releases

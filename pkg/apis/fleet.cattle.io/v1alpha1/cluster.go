@@ -72,6 +72,10 @@ type ClusterSpec struct {
 	AgentPullSecrets *[]corev1.LocalObjectReference `json:"agentPullSecrets,omitempty"`
 	// Revokes the cluster's access to the hub. While true, its agent can neither connect nor register again.
 	Revoked bool `json:"revoked,omitempty"`
+	// IDs from status.agent.leftovers of the releases to uninstall. "fleet cluster prune" sets and clears it.
+	// +kubebuilder:validation:MaxItems=50
+	// +kubebuilder:validation:items:MaxLength=64
+	PruneReleases []string `json:"pruneReleases,omitempty"`
 	// What happens to deployed bundles when this Cluster is deleted: keep leaves them installed, and remove uninstalls
 	// them first, waiting up to the hub's clusterOnDeleteTimeout. Defaults to the hub's clusterOnDelete.
 	// +kubebuilder:validation:Enum="";keep;remove

@@ -88,9 +88,15 @@ type ClusterStatus struct {
 type ClusterDisplay struct {
 	// Ready and total bundles, as "x/y".
 	ReadyBundles string `json:"readyBundles,omitempty"`
-	// The worst state of a bundle, or WaitCheckIn before the agent's first check-in.
+	// The worst state of a bundle, WaitCheckIn before the agent's first check-in, or NotReady if the cluster is offline or revoked.
 	// +nullable
 	State string `json:"state,omitempty"`
+	// Why the cluster is not connected or receives no updates.
+	Message string `json:"message,omitempty"`
+	// The state needs attention.
+	Error bool `json:"error,omitempty"`
+	// The cluster is joining or being deleted.
+	Transitioning bool `json:"transitioning,omitempty"`
 }
 
 // AgentStatus is what an agent says about itself. It is written by the downstream cluster and may be wrong.
@@ -121,6 +127,40 @@ type AgentStatus struct {
 	// The agent's public key, in base64. The hub uses it only if it matches the pinned fingerprint.
 	// +kubebuilder:validation:MaxLength=64
 	PublicKey string `json:"publicKey,omitempty"`
+	// Helm releases that no bundle manages any more and that the agent does not uninstall automatically.
+	Leftovers *AgentLeftovers `json:"leftovers,omitempty"`
+}
+
+// AgentLeftovers lists the releases left behind by a workspace move or a restore.
+type AgentLeftovers struct {
+	// The number of leftover releases.
+	Count int `json:"count"`
+	// The first 50 of them, sealed releases first.
+	// +kubebuilder:validation:MaxItems=50
+	Releases []LeftoverRelease `json:"releases,omitempty"`
+}
+
+// LeftoverRelease is a Helm release whose bundle is not assigned to the cluster.
+type LeftoverRelease struct {
+	// Identifies the release in a prune request. It changes whenever the release does.
+	// +kubebuilder:validation:MaxLength=64
+	ID string `json:"id"`
+	// The namespace of the release.
+	// +kubebuilder:validation:MaxLength=64
+	Namespace string `json:"namespace"`
+	// The name of the release.
+	// +kubebuilder:validation:MaxLength=64
+	Name string `json:"name"`
+	// The bundle that it was deployed for.
+	// +kubebuilder:validation:MaxLength=64
+	Bundle string `json:"bundle,omitempty"`
+	// The release Secret is signed by this agent.
+	Sealed bool `json:"sealed,omitempty"`
+	// Pruning deletes only the release history, because the bundle set keepResources.
+	KeepResources bool `json:"keepResources,omitempty"`
+	// Why the last attempt to prune it failed.
+	// +kubebuilder:validation:MaxLength=256
+	Error string `json:"error,omitempty"`
 }
 
 // AgentBundles are the bundles that an agent has to do with, its own apart.
