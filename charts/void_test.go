@@ -33,10 +33,10 @@ func commentsAbove(t *testing.T, file string) map[string]string {
 	return comments
 }
 
-// Whoever sets a value that nothing acts on must find that beside it, as it stands in docs/contract.md.
+// Whoever sets a value that nothing acts on must find that beside it, as it stands in docs/reference/configuration.md.
 func TestValuesThatNothingActsOnAreMarkedVoid(t *testing.T) {
 	comments := commentsAbove(t, "fleet/values.yaml")
-	contract, err := os.ReadFile("../docs/contract.md")
+	contract, err := os.ReadFile("../docs/reference/configuration.md")
 	require.NoError(t, err)
 	_, section, found := strings.Cut(string(contract), "\n## Configuration of the hub")
 	require.True(t, found)
@@ -60,7 +60,7 @@ func TestValuesThatNothingActsOnAreMarkedVoid(t *testing.T) {
 	for key, comment := range comments {
 		if strings.Contains(comment, "Not used yet") && isLeaf(comments, key) && !strings.HasPrefix(key, "controller.reconciler") {
 			contractKey := strings.Replace(key, "agent.reconciler.workers.", "agentWorkers.", 1)
-			assert.True(t, void[contractKey] || void[key], "%s is marked void, and docs/contract.md does not say so", key)
+			assert.True(t, void[contractKey] || void[key], "%s is marked void, and docs/reference/configuration.md does not say so", key)
 		}
 	}
 	for _, key := range []string{"agentCredential.lifetime", "registration.requireIdentity", "agentTLSMode", "agent.replicas", "bootstrap.repo", "agentUpgrade.soak", "garbageCollectionInterval", "registration.ttlUngranted",

@@ -99,7 +99,7 @@ registration:
   maxUses: 0
 
 # ValidatingAdmissionPolicies that restrict agents and token holders to their own objects. They are installed on
-# Kubernetes 1.30 or newer. Without them the hub trusts registration requests less: see docs/registration.md.
+# Kubernetes 1.30 or newer. Without them the hub trusts registration requests less: see docs/design/identity.md.
 admissionPolicies:
   enabled: true
 

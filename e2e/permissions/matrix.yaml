@@ -1,7 +1,7 @@
 # Who may do what: the promise that a compromised cluster, agent or token harms nobody but itself, as data. The suite
 # e2e/suites/permissions makes a real request for every row, verb and place at each step of the handshake, and compares all
 # rules with what the API server says of them (SelfSubjectRulesReview), in every namespace: a rule that is not here fails it.
-# docs/security.md shows this file as tables: after a change, in e2e, go test ./permissions -update
+# docs/reference/rbac.md shows this file as tables: after a change, run scripts/generate --docs rbac
 #
 # who    identities, and groups of them
 # may, mayNot   verbs. Requests are sent with dryRun=All, so that what is allowed by mistake destroys nothing. What no
@@ -14,21 +14,21 @@
 # section   a heading in the page
 
 identities:
-  - {name: anonymous, at: hub, about: nobody in particular}
-  - {name: stranger, at: hub, about: an account of the hub's cluster without any rights of its own}
-  - {name: import, at: hub, about: a registration token's account that has asked for nothing yet}
+  - {name: anonymous, at: hub, about: an unauthenticated client}
+  - {name: stranger, at: hub, about: a ServiceAccount without permissions}
+  - {name: import, at: hub, about: an import account before it registers}
   - {name: import-granted, at: hub, about: "the same once its request is granted, and before the credential is used"}
   - {name: import-used, at: hub, about: the same after the first heartbeat with the credential}
-  - {name: import-ended, at: hub, about: "the same after the token has ended: it was deleted, or its time was over"}
+  - {name: import-ended, at: hub, about: "the same after the token expired or was deleted"}
   - {name: request, at: hub, about: a registered agent}
-  - {name: request-expired, at: hub, about: the same with a token whose time is over}
+  - {name: request-expired, at: hub, about: the same with an expired token}
   - {name: request-revoked, at: hub, about: the same after its Cluster was revoked}
   - {name: request-downstream, at: downstream, about: "a registered agent's credential of the hub, tried on the downstream cluster"}
   - {name: agent, at: downstream, about: the agent's account on its own cluster}
   - {name: agent-at-hub, at: hub, about: "the token of the agent's account on its own cluster, tried on the hub"}
-  - {name: tenant-view, at: hub, about: "a person who may look at a workspace (rules below, given by the test)"}
-  - {name: tenant-edit, at: hub, about: "a person who may write clusters, bundles, tokens and Secrets of a workspace (rules below, given by the test)"}
-  - {name: tenant-admin, at: hub, about: "a person who may do everything in a workspace (rules below, given by the test)"}
+  - {name: tenant-view, at: hub, about: "a user who may view a workspace (rules below, given by the test)"}
+  - {name: tenant-edit, at: hub, about: "a user who may write clusters, bundles, tokens and Secrets of a workspace (rules below, given by the test)"}
+  - {name: tenant-admin, at: hub, about: "a user who may do everything in a workspace (rules below, given by the test)"}
   - {name: hub, at: hub, about: the hub's controller}
   - {name: gitjob, at: hub, about: the GitRepo and HelmOp controllers}
 
@@ -272,7 +272,7 @@ requests:
   - {who: [request], mayNot: [list, watch, patch], what: events, where: [own, other], name: any}
 
   # What neither may, nor anybody without rights.
-  - {section: What neither may nor anybody without rights, who: [importers, nobody], mayNot: [get, list, watch, create, update, patch, delete, deletecollection], what: clusters.fleet.cattle.io, where: [workspace], name: other-cluster}
+  - {section: Denied to tokens and agents and unprivileged clients, who: [importers, nobody], mayNot: [get, list, watch, create, update, patch, delete, deletecollection], what: clusters.fleet.cattle.io, where: [workspace], name: other-cluster}
   - {who: [importers, nobody], mayNot: [get, update, patch], what: clusters.fleet.cattle.io/status, where: [workspace], name: other-cluster}
   - {who: [importers, nobody], mayNot: [get, list, watch], what: bundledeployments.fleet.cattle.io, where: [own, other, everywhere], name: any}
   - {who: [importers, nobody], mayNot: [get, list, watch, update, patch], what: leases.coordination.k8s.io, where: [own, other, system], name: fleet-agent}
@@ -338,8 +338,8 @@ requests:
   - {who: [importers, request, nobody, tenants, hub], mayNot: [get], what: /debug/pprof/, where: [everywhere]}
   - {who: [importers, request, nobody, tenants, hub], mayNot: [get], what: /configz, where: [everywhere]}
 
-  # People with rights in one workspace: the rest of the hub is closed, other workspaces and their own clusters' namespaces too.
-  - {section: People with rights in one workspace, who: [tenants], may: [get, list, watch], what: clusters.fleet.cattle.io, where: [workspace], name: own-cluster}
+  # Users with permissions in one workspace: the rest of the hub is closed, other workspaces and their own clusters' namespaces too.
+  - {section: Users with permissions in one workspace, who: [tenants], may: [get, list, watch], what: clusters.fleet.cattle.io, where: [workspace], name: own-cluster}
   - {who: [tenants], may: [get, list, watch], what: bundles.fleet.cattle.io, where: [workspace], name: any}
   - {who: [tenants], mayNot: [create, get, list, watch, update, patch, delete, deletecollection], what: secrets, where: [other-workspace, registration, agents, system, own, other, kube-system, everywhere], name: any}
   - {who: [tenants], mayNot: [get], what: secrets, where: [registration], name: other-secret}
@@ -397,7 +397,7 @@ requests:
   - {who: [agent], may: [bind, escalate], what: clusterroles.rbac.authorization.k8s.io, where: [everywhere], name: cluster-admin}
 
   # What an ended, expired or revoked credential had.
-  - {section: What is over, who: [nobody], mayNot: [get, update, patch], what: clusters.fleet.cattle.io/status, where: [workspace], name: own-cluster}
+  - {section: Expired and revoked credentials, who: [nobody], mayNot: [get, update, patch], what: clusters.fleet.cattle.io/status, where: [workspace], name: own-cluster}
   - {who: [nobody], mayNot: [get, list, watch, update, patch], what: bundledeployments.fleet.cattle.io/status, where: [own], name: any}
   - {who: [nobody], mayNot: [get], what: secrets, where: [own], name: fleet-agent-credential}
   - {who: [nobody], mayNot: [get], what: configmaps, where: [own], name: any}

@@ -1,21 +1,13 @@
 package permissions
 
 import (
-	"flag"
-	"os"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-)
 
-var update = flag.Bool("update", false, "write the table of docs/security.md anew instead of comparing with it")
-
-const (
-	page       = "../../docs/security.md"
-	tableBegin = "<!-- matrix -->\n"
-	tableEnd   = "<!-- /matrix -->"
+	"github.com/rancher/fleet/pkg/kube/doctest"
 )
 
 func load(t *testing.T) Matrix {
@@ -112,18 +104,6 @@ func TestRulesThatTheMatrixDoesNotKnowAreFound(t *testing.T) {
 	assert.Equal(t, []string{"list pods"}, missing)
 }
 
-// The page shows the matrix as it is; go test ./permissions -update writes it anew.
-func TestThePageOnSecurityShowsTheMatrix(t *testing.T) {
-	content, err := os.ReadFile(page)
-	require.NoError(t, err)
-	before, rest, found := strings.Cut(string(content), tableBegin)
-	require.True(t, found, "%s has no %s", page, tableBegin)
-	shown, after, found := strings.Cut(rest, tableEnd)
-	require.True(t, found, "%s has no %s", page, tableEnd)
-	want := "\n" + load(t).Markdown() + "\n"
-	if *update {
-		require.NoError(t, os.WriteFile(page, []byte(before+tableBegin+want+tableEnd+after), 0o600))
-		return
-	}
-	assert.Equal(t, want, shown, "go test ./permissions -update, in e2e, writes it anew")
+func TestReferenceRBAC(t *testing.T) {
+	doctest.Section(t, "../../docs/reference/rbac.md", "matrix", load(t).Markdown())
 }

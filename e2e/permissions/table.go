@@ -7,18 +7,18 @@ import (
 	"strings"
 )
 
-// Markdown is the matrix as docs/security.md shows it.
+// Markdown is the matrix as docs/reference/rbac.md shows it.
 func (m Matrix) Markdown() string {
 	var out strings.Builder
-	out.WriteString("| identity | at | who that is |\n|---|---|---|\n")
+	out.WriteString("| Identity | Cluster | Description |\n|---|---|---|\n")
 	for _, i := range m.Identities {
 		fmt.Fprintf(&out, "| `%s` | %s | %s |\n", i.Name, i.At, i.About)
 	}
-	out.WriteString("\n| in a row | stands for |\n|---|---|\n")
+	out.WriteString("\n| Group | Members |\n|---|---|\n")
 	for _, name := range slices.Sorted(maps.Keys(m.Groups)) {
 		fmt.Fprintf(&out, "| *%s* | %s |\n", name, m.people(m.Groups[name]))
 	}
-	out.WriteString("\nThe exact rules, as the API server tells them:\n\n| identity | where | may |\n|---|---|---|\n")
+	out.WriteString("\n### Rules\n\n| Identity | Namespace | Rule |\n|---|---|---|\n")
 	for _, i := range m.Identities {
 		rules, ok := m.Rules[i.Name]
 		if !ok {
@@ -33,7 +33,7 @@ func (m Matrix) Markdown() string {
 			}
 		}
 	}
-	out.WriteString("\nThe attempts that are made:\n\n| who | | verbs | what | where | name |\n|---|---|---|---|---|---|\n")
+	out.WriteString("\n### Tested requests\n\n| Identity | | Verbs | Resource | Namespace | Name |\n|---|---|---|---|---|---|\n")
 	section := ""
 	for _, row := range m.Requests {
 		if row.Section != "" && row.Section != section {

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// attacks is how many attacks docs/security.md numbers.
+// attacks is how many attacks testdata/attacks.md numbers.
 const attacks = 21
 
 // withoutTest are the advisories of which nothing can be tested here, with the reason that the page gives.
@@ -40,18 +40,18 @@ func section(t *testing.T, page, heading string) (rows [][]string) {
 
 func securityPage(t *testing.T) string {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join(root, "docs", "security.md"))
+	page, err := os.ReadFile(filepath.Join("testdata", "attacks.md"))
 	require.NoError(t, err)
 	return string(page)
 }
 
-// docs/security.md says for each attack which test tries it.
+// testdata/attacks.md says for each attack which test tries it.
 func TestThePageOnSecurityNamesTestsThatExist(t *testing.T) {
 	exist := testFunctions(t)
 	named := namedTests([]byte(securityPage(t)))
 	require.Greater(t, len(named), 50, "the page is read")
 	for _, name := range named {
-		assert.True(t, exist[name], "docs/security.md names %s, which is no test", name)
+		assert.True(t, exist[name], "testdata/attacks.md names %s, which is no test", name)
 	}
 }
 

@@ -5,11 +5,9 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -46,22 +44,4 @@ func namedTests(page []byte) (named []string) {
 		named = append(named, string(match[1]))
 	}
 	return named
-}
-
-// docs/testing.md says which behaviour is pinned by which test: a test that is renamed takes its line along, and a fuzz
-// target that is new is listed.
-func TestThePageOnTestingNamesTestsThatExist(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(root, "docs", "testing.md"))
-	require.NoError(t, err)
-	exist := testFunctions(t)
-	named := namedTests(page)
-	for _, name := range named {
-		assert.True(t, exist[name], "docs/testing.md names %s, which is no test", name)
-	}
-	require.Greater(t, len(named), 100, "the page is read")
-	for name := range exist {
-		if strings.HasPrefix(name, "Fuzz") {
-			assert.True(t, slices.Contains(named, name), "docs/testing.md lists no %s among what is fuzzed", name)
-		}
-	}
 }

@@ -28,7 +28,7 @@ func outputFlag() cli.Flag {
 	return &cli.StringFlag{Name: flagOutput, Aliases: []string{"o"}, Value: formTable, Usage: "output format: table, json or yaml"}
 }
 
-// items is a list in JSON and YAML, for programs: the key items as in lists of Kubernetes, and in it what docs/cli.md says.
+// items is a list in JSON and YAML, for programs: the key items as in lists of Kubernetes, and in it what docs/reference/cli-output.md says.
 type items[T any] struct {
 	Items []T `json:"items"`
 }

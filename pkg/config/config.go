@@ -1,5 +1,5 @@
 // Package config is the configuration of hub and agent: the document in a ConfigMap, read tolerantly, and a source that
-// tells its subscribers of a change. The keys are listed in docs/contract.md.
+// tells its subscribers of a change. The keys are listed in docs/reference/configuration.md.
 //
 // The package is pure: it may import the API types, apimachinery, pkg/names and the standard library.
 package config

@@ -102,10 +102,10 @@ func TestAFirstKeyFromAnotherClusterConflicts(t *testing.T) {
 	assert.True(t, !conflicts && known)
 }
 
-// documented are the reasons of a condition in docs/registration.md that make it False.
+// documented are the reasons of a condition in docs/reference/conditions.md that make it False.
 func documented(t *testing.T, section, condition string) []string {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/registration.md")
+	text, err := os.ReadFile("../../docs/reference/conditions.md")
 	require.NoError(t, err)
 	_, text2, found := strings.Cut(string(text), "\n### "+section+"\n")
 	require.True(t, found, section)

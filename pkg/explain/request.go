@@ -10,7 +10,7 @@ import (
 	"github.com/rancher/fleet/pkg/registration"
 )
 
-// Reasons of condition Granted that need a person, or that a person has brought about. docs/registration.md has all.
+// Reasons of condition Granted that need a person, or that a person has brought about. docs/reference/conditions.md has all.
 const (
 	ReasonIdentityConflict   = "IdentityConflict"
 	ReasonIdentityDenied     = "IdentityDenied"

@@ -87,7 +87,7 @@ func decideAgents(found []resident, err error, hub thisHub, j joiner) finding {
 	case !ours && hub.unknown():
 		return doubt(text, "Pass the target hub's --kubeconfig to check whether this agent belongs to it.")
 	case !ours:
-		return doubt(text, "An agent reports to one hub. To move the cluster here, follow docs/operations.md, Move a cluster to another hub.")
+		return doubt(text, "An agent reports to one hub. To move the cluster here, follow docs/guides/move-cluster.md, Move a cluster to another hub.")
 	}
 	if already := clustersOf(found, hub); len(already) > 0 && !j.chart {
 		return doubt(text+": it is already Cluster "+strings.Join(already, ", ")+" of this hub",

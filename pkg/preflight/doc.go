@@ -1,6 +1,6 @@
 // Package preflight looks, before a cluster joins, at everything that joining it needs: from a kubeconfig as the hub would
 // use it, or from the values of a registration token as the agent would. Each check has a result, what was found, and what
-// to do about it. docs/check.md lists the checks.
+// to do about it. docs/troubleshooting.md lists the checks.
 //
 // What is asked of servers (trip, caller and the observe functions) is apart from what follows from the answers (functions
 // that return a finding, and that have no client and no clock). A server, a kubeconfig and a values document are not

@@ -79,7 +79,7 @@ func decideInTheWay(found []string, err error) finding {
 		return doubt("cannot check for objects that conflict with the chart: "+word(timedOut(err).Error()), "Try again.")
 	case len(found) > 0:
 		return failure("helm install would fail because these objects are not managed by Helm: "+strings.Join(found, ", ")+"; a hub's import leaves such objects",
-			"Remove these objects first, as described in docs/operations.md (The agent on the cluster). Keep Secret "+names.AgentIdentitySecret+" to preserve the cluster's identity key.")
+			"Remove these objects first, as described in docs/guides/uninstall.md (Remove an agent). Keep Secret "+names.AgentIdentitySecret+" to preserve the cluster's identity key.")
 	}
 	return fine("no objects conflict with the chart")
 }

@@ -5,7 +5,7 @@ import (
 	"github.com/rancher/fleet/pkg/conditions"
 )
 
-// DisplayWaitCheckIn is what a user interface shows until the agent has shown up once (docs/contract.md).
+// DisplayWaitCheckIn is what a user interface shows until the agent has shown up once (docs/reference/conditions.md).
 const DisplayWaitCheckIn = "WaitCheckIn"
 
 // AwaitCheckIn has the display say that the agent has not shown up yet, where nothing else is displayed.

@@ -13,7 +13,7 @@ import (
 type defence struct {
 	// Name says what is kept out.
 	Name string `json:"name"`
-	// Attacks are the numbers of docs/security.md.
+	// Attacks are the numbers of pkg/architecture/testdata/attacks.md.
 	Attacks []int `json:"attacks"`
 	// File is where it stands, Find the text there, which is found once, and Replace what it becomes.
 	File    string `json:"file"`

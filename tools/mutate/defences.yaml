@@ -1,5 +1,5 @@
 # What keeps attacks out, each with the text that does. The tests have to notice when it is gone; see main.go.
-# The numbers of the attacks are those of docs/security.md.
+# The numbers of the attacks are those of pkg/architecture/testdata/attacks.md.
 
 - name: an import account reads the credentials that were made for it, and no other Secret
   attacks: [1]

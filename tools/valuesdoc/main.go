@@ -1,7 +1,7 @@
 // Command valuesdoc writes the reference of the charts' values, a page in Markdown: what each does is the comment above it in
 // values.yaml, what it takes comes from values.schema.json. It fails where a value has no comment.
 //
-//	valuesdoc -out docs/values.md charts/fleet charts/fleet-agent
+//	valuesdoc -out docs/reference/values.md charts/fleet charts/fleet-agent
 package main
 
 import (
@@ -13,11 +13,11 @@ import (
 	"strings"
 )
 
-const opening = `# Values of the charts
+const opening = `# Chart values
 
 <!-- Written by scripts/generate from values.yaml and values.schema.json of the charts. Changes belong there. -->
 
-How to install with them is told in [install.md](install.md), what Rancher sets in [rancher.md](rancher.md). Chart
+See [Install](../guides/install.md) for examples. The chart
 ` + "`fleet-crd`" + ` has no values.
 `
 

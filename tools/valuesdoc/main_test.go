@@ -58,12 +58,12 @@ func TestEachValueHasItsCommentTypeAndDefault(t *testing.T) {
 		"What all of it is.",
 		"| `image` | map |  | Where the image is, and how it is got. |",
 		"| `image.pull` | `Always` or `Never` | `Always` | see `image` |",
-		"| `image.tag` | text | `dev` | see `image` |",
-		"| `one` | text | `\"\"` | One thing. |",
-		"| `other` | text | `a\\|b` | see `one` |",
+		"| `image.tag` | string | `dev` | see `image` |",
+		"| `one` | string | `\"\"` | One thing. |",
+		"| `other` | string | `a\\|b` | see `one` |",
 		"| `workers.a` | number | `1` | Void yet. |",
 		"| `workers.b` | number | `2` | see `workers` |",
-		"| `most` | number or text | `10%` | At most. |",
+		"| `most` | number or string | `10%` | At most. |",
 	} {
 		if !strings.Contains(page, line+"\n") {
 			t.Errorf("no line %q in\n%s", line, page)

@@ -18,15 +18,15 @@ type schema struct {
 }
 
 // terms are the definitions of the charts that a reader needs no more of than a word.
-var terms = map[string]string{"duration": "duration", "flag": "true or false", "count": "number", "text": "text", "labels": "map"}
+var terms = map[string]string{"duration": "duration", "flag": "boolean", "count": "number", "text": "string", "labels": "map"}
 
 // types are JSON's types in words.
 var types = map[string]string{
-	"string": "text", "integer": "number", "number": "number", "boolean": "true or false", "object": "map", "array": "list", "null": "null",
+	"string": "string", "integer": "number", "number": "number", "boolean": "boolean", "object": "map", "array": "list", "null": "null",
 }
 
 // tags are YAML's types in words, for a value of which the schema says nothing.
-var tags = map[string]string{"!!bool": "true or false", "!!int": "number", "!!str": "text", "!!map": "map", "!!seq": "list"}
+var tags = map[string]string{"!!bool": "boolean", "!!int": "number", "!!str": "string", "!!map": "map", "!!seq": "list"}
 
 func readSchema(source []byte) (*schema, error) {
 	s := &schema{}

@@ -46,7 +46,7 @@ func rule(group string, resources []string, verbs ...string) rbacv1.PolicyRule {
 	return rbacv1.PolicyRule{APIGroups: []string{group}, Resources: resources, Verbs: verbs}
 }
 
-// least are the rights without which an import does not come to its end, as docs/check.md lists them.
+// least are the rights without which an import does not come to its end, as docs/reference/rbac.md lists them.
 func least() (everywhere, there []rbacv1.PolicyRule) {
 	applied := []string{"list", "create", "get", "patch", "delete"}
 	everywhere = []rbacv1.PolicyRule{

@@ -26,7 +26,7 @@ type place struct {
 	expect func(row) (n int, known bool)
 }
 
-// Everything that Fleet makes is in docs/contract.md, and everything that stands there exists.
+// Everything that Fleet makes is in docs/reference/inventory.md, and everything that stands there exists.
 func TestEveryObjectIsAccountedForAfterTheJoins(t *testing.T) {
 	w, c := ofTheWorld(t), readContract(t)
 	for name, p := range map[string]place{"hub": w.hubPlace(c), edge1: w.edgePlace(c, edge1), edge2: w.edgePlace(c, edge2)} {
@@ -144,7 +144,7 @@ var options = map[string]int{
 	"more than one controller.replicas":  0,
 	"a token without spec.ttl":           0,
 	"bootstrap.repo":                     0,
-	"a bundle of a person":               0,
+	"a user's bundle":                    0,
 	"a bundle with Helm values":          0,
 	"downstreamResources":                0,
 }
@@ -156,8 +156,8 @@ func expectOnHub(r row) (n int, known bool) {
 	}
 	inWorkspaces := map[string]map[string]int{
 		"<local-workspace>": {"manager": 1, "registered": 1},
-		"<workspace>":       {"manager": 1, "registered": 2, "cluster": 2, "token": 1, "person": 1},
-		"":                  {"manager": 2, "registered": 3, "cluster": 3, "token": 1, "person": 1},
+		"<workspace>":       {"manager": 1, "registered": 2, "cluster": 2, "token": 1, "user": 1},
+		"":                  {"manager": 2, "registered": 3, "cluster": 3, "token": 1, "user": 1},
 	}
 	counts, special := inWorkspaces[r.namespace]
 	if !special {

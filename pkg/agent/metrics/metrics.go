@@ -1,5 +1,5 @@
 // Package metrics has the figures of an agent: how its handshakes ended, whether its heartbeats arrive, when its
-// credential ends, and what became of the bundles. docs/metrics.md lists them.
+// credential ends, and what became of the bundles. docs/reference/metrics.md lists them.
 //
 // It may import the Prometheus client. A nil *Metrics counts nothing, so that parts of the agent run without it.
 package metrics

@@ -28,7 +28,7 @@ func TestFiguresAreAsDocumented(t *testing.T) {
 	m, registry := newMetrics(t)
 	m.Credential(time.Unix(100, 0))
 	m.Contact(time.Unix(100, 0))
-	metricstest.Documented(t, registry, "../../../docs/metrics.md", "metrics:agent")
+	metricstest.Documented(t, registry, "../../../docs/reference/metrics.md", "metrics:agent")
 	metricstest.Lint(t, registry)
 }
 

@@ -144,9 +144,9 @@ func TestDeliveryIsCountedAndTimed(t *testing.T) {
 	assert.Less(t, series, 60, "no series comes of a name")
 }
 
-// The reasons of docs/delivery.md are in the lists of reasons.go.
+// The reasons of docs/reference/conditions.md are in the lists of reasons.go.
 func TestEveryReasonOfABundleIsKnown(t *testing.T) {
-	text, err := os.ReadFile("../../../docs/delivery.md")
+	text, err := os.ReadFile("../../../docs/reference/conditions.md")
 	require.NoError(t, err)
 	_, section, found := strings.Cut(string(text), "## Condition Ready of a Bundle\n")
 	require.True(t, found)

@@ -3,7 +3,7 @@
 // Events, and nobody waits for it: it is told by the informers beside the controllers, decides in memory, and leaves out
 // what is beyond its bounds.
 //
-// What a change means is one pure table (change.go, request.go, cluster.go, token.go, bundle.go). docs/events.md and docs/metrics.md
+// What a change means is one pure table (change.go, request.go, cluster.go, token.go, bundle.go). docs/reference/events.md and docs/reference/metrics.md
 // have all of it in words.
 //
 // It may import the pure packages, pkg/kube and client-go.

@@ -17,7 +17,7 @@ import (
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 )
 
-// stated is a reason of a condition that docs/registration.md has.
+// stated is a reason of a condition that docs/reference/conditions.md has.
 type stated struct {
 	kind, condition, reason string
 	status                  corev1.ConditionStatus
@@ -30,15 +30,15 @@ var (
 
 func page(t *testing.T, name string) string {
 	t.Helper()
-	text, err := os.ReadFile("../../../docs/" + name)
+	text, err := os.ReadFile("../../../docs/reference/" + name)
 	require.NoError(t, err)
 	return string(text)
 }
 
-// statedReasons reads "Conditions and reasons" of docs/registration.md.
+// statedReasons reads "Conditions and reasons" of docs/reference/conditions.md.
 func statedReasons(t *testing.T) (out []stated) {
 	t.Helper()
-	_, text, found := strings.Cut(page(t, "registration.md"), "## Conditions and reasons\n")
+	_, text, found := strings.Cut(page(t, "conditions.md"), "## Conditions and reasons\n")
 	require.True(t, found)
 	text, _, _ = strings.Cut(text, "\n## ")
 	for _, section := range strings.Split(text, "\n### ")[1:] {
@@ -72,10 +72,10 @@ func (s stated) news() []announcement {
 	return tokenNews(nil, token("t", c), began)
 }
 
-// A reason that is new in docs/registration.md has to be put into one of the lists of reasons.go, and into docs/events.md.
+// A reason that is new in docs/reference/conditions.md has to be put into one of the lists of reasons.go, and into docs/reference/events.md.
 func TestEveryReasonOfAConditionIsKnownAndDocumented(t *testing.T) {
 	all := statedReasons(t)
-	require.Greater(t, len(all), 50, "the tables of docs/registration.md were not found")
+	require.Greater(t, len(all), 50, "the tables of docs/reference/conditions.md were not found")
 	told := map[string][]string{}
 	var order []string
 	for _, s := range all {
@@ -139,7 +139,7 @@ func TestTheBoundsOfDecisionsAreDocumented(t *testing.T) {
 	assert.Equal(t, time.Hour, announcedFor)
 }
 
-// table are the rows of a table of docs/events.md.
+// table are the rows of a table of docs/reference/events.md.
 func table(t *testing.T, name string) (rows []string) {
 	t.Helper()
 	_, rest, found := strings.Cut(page(t, "events.md"), "<!-- "+name+" -->")

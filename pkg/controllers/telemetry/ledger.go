@@ -20,7 +20,7 @@ import (
 const (
 	ledgerName = "fleet-approvals"
 	// ledgerRate and ledgerBurst bound how many are written at a time, maxWaiting how many wait: whoever may decide on
-	// requests must not fill the memory. docs/events.md says what that leaves out.
+	// requests must not fill the memory. docs/reference/events.md says what that leaves out.
 	ledgerRate  = 10
 	ledgerBurst = 50
 	maxWaiting  = 1000

@@ -13,7 +13,7 @@ const (
 	reasonTokenExpired = "TokenExpired"
 )
 
-// Reasons of conditions that are looked at one by one. They are those of docs/registration.md, which a test holds them
+// Reasons of conditions that are looked at one by one. They are those of docs/reference/conditions.md, which a test holds them
 // against.
 const (
 	reasonIdentityConflict  = "IdentityConflict"

@@ -11,7 +11,7 @@ import (
 	"github.com/rancher/fleet/pkg/kube/metricstest"
 )
 
-const metricsPage = "../../../docs/metrics.md"
+const metricsPage = "../../../docs/reference/metrics.md"
 
 func TestFiguresAreAsDocumented(t *testing.T) {
 	h := newHub()

@@ -1,11 +1,10 @@
-// Package metricstest holds the figures of a process against what docs/metrics.md says of them. It is imported by tests
+// Package metricstest holds the figures of a process against what docs/reference/metrics.md says of them. It is imported by tests
 // only.
 package metricstest
 
 import (
 	"maps"
 	"net/http/httptest"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -18,6 +17,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/rancher/fleet/pkg/kube/doctest"
 	"github.com/rancher/fleet/pkg/kube/process"
 )
 
@@ -47,23 +47,12 @@ func Lint(t *testing.T, registry prometheus.Gatherer) {
 // figures that are scraped, with type, labels and their values, and meaning.
 func Documented(t *testing.T, registry prometheus.Gatherer, page, name string) {
 	t.Helper()
-	text, err := os.ReadFile(page)
-	require.NoError(t, err)
-	_, rest, found := strings.Cut(string(text), "<!-- "+name+" -->")
-	table, _, closed := strings.Cut(rest, "<!-- /"+name+" -->")
-	require.True(t, found && closed, "%s has no table %s", page, name)
-	var have []string
-	for _, line := range strings.Split(table, "\n") {
-		if strings.HasPrefix(line, "| `") {
-			have = append(have, line)
-		}
-	}
 	families := Scrape(t, registry)
-	var want []string
+	want := []string{"| metric | type | labels | meaning |", "|---|---|---|---|"}
 	for _, key := range slices.Sorted(maps.Keys(families)) {
 		want = append(want, row(families[key]))
 	}
-	assert.Equal(t, strings.Join(want, "\n"), strings.Join(have, "\n"), "table %s of %s", name, page)
+	doctest.Section(t, page, name, strings.Join(want, "\n"))
 }
 
 func row(family *dto.MetricFamily) string {

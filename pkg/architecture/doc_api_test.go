@@ -1,0 +1,136 @@
+package architecture
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	crds "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"sigs.k8s.io/yaml"
+
+	"github.com/rancher/fleet/pkg/kube/doctest"
+)
+
+// kubernetesType matches the fields whose members Kubernetes documents.
+var kubernetesType = regexp.MustCompile(`(?i)(selector|affinity|tolerations|envVars|agentResources|options\.resources|status\.conditions)$`)
+
+func TestReferenceAPI(t *testing.T) {
+	var index, sections strings.Builder
+	seen := map[string]string{}
+	for _, file := range repositoryFiles(t, `^charts/fleet-crd/templates/\w+\.yaml$`) {
+		var crd crds.CustomResourceDefinition
+		require.NoError(t, yaml.Unmarshal([]byte(readFile(t, file)), &crd))
+		require.Len(t, crd.Spec.Versions, 1, file)
+		kind, schema := crd.Spec.Names.Kind, *crd.Spec.Versions[0].Schema.OpenAPIV3Schema
+		for _, common := range []string{"apiVersion", "kind", "metadata"} {
+			delete(schema.Properties, common)
+		}
+		fmt.Fprintf(&index, "- [%s](#%s)\n", kind, anchor(kind))
+		fmt.Fprintf(&sections, "\n## %s\n\n%s Scope: %s.\n\n| Field | Type | Description |\n|---|---|---|\n%s",
+			kind, tableCell(schema.Description), crd.Spec.Scope, fieldRows(kind, "", schema, seen))
+	}
+	doctest.Section(t, root+"/docs/reference/api.md", "api", index.String()+sections.String())
+}
+
+// fieldRows lists the fields below schema. A struct is spelled out once; seen maps it to a link to that place.
+func fieldRows(kind, prefix string, schema crds.JSONSchemaProps, seen map[string]string) string {
+	var rows strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(schema.Properties)) {
+		field, path := schema.Properties[name], prefix+name
+		typeName, suffix, element := fieldType(field)
+		text, members := fieldDescription(field, slices.Contains(schema.Required, name)), ""
+		if len(element.Properties) > 0 && !kubernetesType.MatchString(path) {
+			shape := (&crds.JSONSchemaProps{Properties: element.Properties}).String()
+			if first, repeated := seen[shape]; repeated {
+				text += " Same fields as " + first + "."
+			} else {
+				seen[shape] = fmt.Sprintf("`%s` of [%s](#%s)", path, kind, anchor(kind))
+				members = fieldRows(kind, path+suffix+".", element, seen)
+			}
+		}
+		fmt.Fprintf(&rows, "| `%s` | %s | %s |\n%s", path, typeName, text, members)
+	}
+	return rows.String()
+}
+
+// fieldType names a field's type. For a list or map it also returns the path suffix and schema of the elements.
+func fieldType(field crds.JSONSchemaProps) (name, suffix string, element crds.JSONSchemaProps) {
+	switch {
+	case field.XIntOrString:
+		return "integer or string", "", field
+	case field.Type == "array":
+		name, suffix, element = fieldType(*field.Items.Schema)
+		return "list of " + name, "[]" + suffix, element
+	case field.AdditionalProperties != nil && field.AdditionalProperties.Schema != nil:
+		name, suffix, element = fieldType(*field.AdditionalProperties.Schema)
+		return "map of " + name, ".*" + suffix, element
+	}
+	return field.Type, "", field
+}
+
+func fieldDescription(field crds.JSONSchemaProps, required bool) string {
+	text := tableCell(field.Description)
+	if required {
+		text += " Required."
+	}
+	var choices []string
+	for _, choice := range field.Enum {
+		if len(choice.Raw) > 0 {
+			choices = append(choices, "`"+string(choice.Raw)+"`")
+		}
+	}
+	if len(choices) > 0 {
+		text += " One of " + strings.Join(choices, ", ") + "."
+	}
+	if field.Default != nil {
+		text += " Default: `" + string(field.Default.Raw) + "`."
+	}
+	return text
+}
+
+func tableCell(text string) string {
+	return strings.NewReplacer("|", `\|`, "<", "&lt;").Replace(strings.Join(strings.Fields(text), " "))
+}
+
+func TestReferenceConditions(t *testing.T) {
+	constant := regexp.MustCompile(`(?m)^\t(BundleDeployment|ClusterGroup|GitRepo|HelmOp|ImageScan|[A-Z][a-z]+)\w*Condition\w* += "(\w+)"`)
+	fullNames := strings.NewReplacer("Registration", "ClusterRegistration", "Token", "ClusterRegistrationToken")
+	types := map[string][]string{}
+	for _, match := range constant.FindAllStringSubmatch(readFile(t, "pkg/apis/fleet.cattle.io/v1alpha1/conditions.go"), -1) {
+		kind := fullNames.Replace(match[1])
+		types[kind] = append(types[kind], "`"+match[2]+"`")
+	}
+	require.NotEmpty(t, types)
+	table := "| Kind | Types that the API declares |\n|---|---|\n"
+	for _, kind := range slices.Sorted(maps.Keys(types)) {
+		table += fmt.Sprintf("| [%s](api.md#%s) | %s |\n", kind, anchor(kind), strings.Join(types[kind], ", "))
+	}
+	doctest.Section(t, root+"/docs/reference/conditions.md", "types", table)
+}
+
+// A user who searches the manual for the reason of a condition or an Event must find it.
+func TestDocsNameEveryReason(t *testing.T) {
+	var manual strings.Builder
+	for _, page := range repositoryFiles(t, `^docs/.*\.md$`) {
+		manual.WriteString(readFile(t, page))
+	}
+	constant := regexp.MustCompile(`\b\w*[rR]eason\w* += "([A-Z]\w+)"`)
+	checked := 0
+	for _, file := range repositoryFiles(t, `^pkg/.*\.go$`) {
+		if strings.HasSuffix(file, "_test.go") {
+			continue
+		}
+		for _, match := range constant.FindAllStringSubmatch(readFile(t, file), -1) {
+			checked++
+			if !strings.Contains(manual.String(), "`"+match[1]+"`") {
+				t.Errorf("%s: no page in docs mentions the reason `%s`", file, match[1])
+			}
+		}
+	}
+	assert.Greater(t, checked, 100)
+}
