@@ -24,6 +24,8 @@ type wait struct {
 	lookAt time.Time
 	held   bool
 	doubt  doubt
+	// rejected means that the last read of the request found it rejected.
+	rejected bool
 }
 
 func (h *handshake) newWait(a attempt) *wait {
@@ -38,7 +40,11 @@ func (w *wait) credential(ctx context.Context) (registration.Credential, error) 
 	name := names.CredentialSecret(w.order.clientID, w.attempt.ClientRandom)
 	poll := pace.Poll{First: w.pace.PollFirst, Max: w.pace.PollMax, Random: w.random}
 	retry := w.backoff()
-	if err := pace.Sleep(ctx, w.clock, poll.Next()); err != nil { // nobody grants faster than that
+	first := poll.Next() // nobody grants faster than that
+	if !w.rejectedSince.IsZero() {
+		first = w.pace.LookEvery // the previous request was rejected, so this one probably is too
+	}
+	if err := pace.Sleep(ctx, w.clock, first); err != nil {
 		return registration.Credential{}, err
 	}
 	for {
@@ -66,6 +72,9 @@ func (w *wait) credential(ctx context.Context) (registration.Credential, error) 
 		default:
 			retry.Reset()
 			if err := w.look(ctx); err != nil {
+				return registration.Credential{}, err
+			}
+			if err := w.backOffWhileRejected(ctx); err != nil {
 				return registration.Credential{}, err
 			}
 		}
@@ -102,6 +111,11 @@ func (w *wait) look(ctx context.Context) error {
 func (w *wait) tell(req *fleet.ClusterRegistration) error {
 	granted := conditions.GetCondition(req.Status.Conditions, fleet.RegistrationConditionGranted)
 	w.held = granted != nil && granted.Status == corev1.ConditionFalse
+	if w.rejected = w.held && isRejection(granted.Reason) && !registration.IsFinal(granted.Reason); !w.rejected {
+		w.rejectedSince = time.Time{}
+	} else if w.rejectedSince.IsZero() {
+		w.rejectedSince = w.clock.Now()
+	}
 	switch {
 	case w.held && registration.IsFinal(granted.Reason):
 		return fmt.Errorf("%w: %s: %s", errNeverGranted, granted.Reason, granted.Message)

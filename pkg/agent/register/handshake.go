@@ -42,6 +42,8 @@ type handshake struct {
 	metrics   *metrics.Metrics
 	// rejectedBefore means that another 401 for this token needs no confirmation.
 	rejectedBefore bool
+	// rejectedSince is when the hub began to reject the ClusterRegistrations, or zero if it does not.
+	rejectedSince time.Time
 
 	hub *hub.Client
 	id  registration.Identity

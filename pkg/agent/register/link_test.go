@@ -1,6 +1,7 @@
 package register
 
 import (
+	"context"
 	"crypto/ed25519"
 	"encoding/json"
 	"errors"
@@ -13,6 +14,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/clock"
+	clocktesting "k8s.io/utils/clock/testing"
 
 	"github.com/rancher/fleet/pkg/agent/internal/apitest"
 	"github.com/rancher/fleet/pkg/agent/internal/hubtest"
@@ -124,4 +127,49 @@ func TestRejectedAgentSettlesAtTwoRequestsAnHour(t *testing.T) {
 	assert.Len(t, h.Calls(anyCall), before+2)
 	assert.Greater(t, time.Until(s.held.testAt), time.Hour)
 	assert.Greater(t, time.Until(s.bootstrap.retryAt), time.Hour)
+}
+
+// skippingClock ends every pause immediately, and then calls afterPause.
+type skippingClock struct {
+	*clocktesting.FakeClock
+	afterPause func()
+}
+
+func (c skippingClock) NewTimer(d time.Duration) clock.Timer {
+	timer := c.FakeClock.NewTimer(d)
+	c.Step(d)
+	c.afterPause()
+	return timer
+}
+
+func TestRejectedRegistrationWithAValidTokenBacksOff(t *testing.T) {
+	for _, reason := range []string{"Revoked", "Denied", "Forbidden"} {
+		t.Run(reason, func(t *testing.T) {
+			h, w := newHub(t, hubtest.Options{Hold: reason}), newWorld(t)
+			w.putBootstrap(h.Bootstrap())
+			if reason == "Forbidden" {
+				h.Guard("policy", func(apitest.Call) int { return http.StatusForbidden })
+			}
+			start, callsByDay := time.Now(), [2]int{}
+			fake := clocktesting.NewFakeClock(start)
+			s := NewSupervisor(Config{
+				Client: w.client, Namespace: agentNamespace, Recorder: w.events, About: &corev1.ObjectReference{},
+				Random: func() float64 { return 0 },
+				Clock: skippingClock{fake, func() {
+					if day := int(fake.Since(start).Hours() / 24); day < len(callsByDay) {
+						callsByDay[day] = len(h.Calls(anyCall))
+						return
+					}
+					h.Guard("policy", func(apitest.Call) int { return 0 })
+					h.Configure(func(o *hubtest.Options) { o.Hold = "" })
+				}},
+			})
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			require.NoError(t, s.prepare(ctx))
+			s.step(ctx)
+			require.NoError(t, (<-s.handshake.result()).err, "it registers once the hub allows it")
+			assert.InDelta(t, 23, callsByDay[1]-callsByDay[0], 1, "requests on the second day")
+		})
+	}
 }

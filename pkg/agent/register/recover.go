@@ -71,9 +71,6 @@ func (r *rescue) recoverFrom(ctx context.Context, base string) (stored, error) {
 		r.credential.fallback.LastFile = grant.Issued
 		return stored{}, fmt.Errorf("the hub granted another cluster, %s/%s", c.workspace, c.cluster)
 	}
-	if errors.Is(err, errTokenRefused) {
-		r.credential.fallback.LastFile = grant.Issued
-	}
 	// The order is kept, so that a chart upgrade that repeats the original bootstrap Secret is still recognized.
 	c.order, c.fallback = old.order, fallback{RecoveryURL: base, HubKey: old.fallback.HubKey, LastFile: grant.Issued}
 	return c, err
@@ -89,7 +86,12 @@ func (r *rescue) registerWith(ctx context.Context, grant recovery.Grant) (stored
 	}
 	ctx, cancel := context.WithTimeout(ctx, recoveryTimeout)
 	defer cancel()
-	return r.newHandshake(o).run(ctx)
+	h := r.newHandshake(o)
+	c, err := h.run(ctx)
+	if errors.Is(err, errTokenRefused) || !h.rejectedSince.IsZero() {
+		r.credential.fallback.LastFile = grant.Issued
+	}
+	return c, err
 }
 
 // download sends no credential, and follows no redirect: the server is not trusted to direct requests from inside the cluster.

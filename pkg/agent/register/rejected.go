@@ -2,6 +2,7 @@ package register
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/rancher/fleet/pkg/agent/hub"
@@ -19,6 +20,34 @@ func (s *Supervisor) rejectedPause(first time.Duration, earlier int) time.Durati
 		first *= 2
 	}
 	return pace.Jitter(min(first, longest), s.Random)
+}
+
+// pauseAfter is a tenth of the time that a rejection has lasted, so that a prompt fix takes effect promptly.
+func (h *handshake) pauseAfter(since time.Time) time.Duration {
+	return pace.Jitter(min(h.clock.Since(since)/10, rejectedFactor*h.pace.RefusedRetry), h.random)
+}
+
+// isRejection reports whether a reason of Granted=False is a decision. The others wait for the hub or for an approval.
+func isRejection(reason string) bool {
+	return !strings.HasPrefix(reason, "WaitingFor") && reason != "IdentityConflict"
+}
+
+// backOffWhileRejected replaces polling for the credential with ever rarer reads of the ClusterRegistration.
+func (w *wait) backOffWhileRejected(ctx context.Context) error {
+	for w.rejected {
+		pause := w.pauseAfter(w.rejectedSince)
+		if pause < w.pace.LookEvery {
+			return nil
+		}
+		if err := pace.Sleep(ctx, w.clock, pause); err != nil {
+			return err
+		}
+		w.rejected = false // after a failed read, the caller finds out why
+		if err := w.look(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // tryOnce tests a credential with a single request, for when a rejection needs no confirmation.

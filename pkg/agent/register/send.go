@@ -20,6 +20,7 @@ func (h *handshake) send(ctx context.Context, a attempt) error {
 		"Registering with hub %s as ClusterRegistration %s/%s", h.order.APIServerURL, h.order.ClusterNamespace, a.Request))
 	backoff := h.backoff()
 	doubt := doubt{confirm: h.pace.Confirm}
+	var forbiddenSince time.Time
 	for {
 		pause := backoff.Next()
 		err := h.hub.CreateRequest(ctx, req)
@@ -27,6 +28,10 @@ func (h *handshake) send(ctx context.Context, a attempt) error {
 		if doubt.settled(answer, h.clock.Now()) || h.rejectedBefore && answer == hub.Unauthorized {
 			return errTokenRefused
 		}
+		if answer != hub.Forbidden || forbiddenSince.IsZero() {
+			forbiddenSince = h.clock.Now()
+		}
+		pause = max(pause, h.pauseAfter(forbiddenSince))
 		switch answer {
 		case hub.OK, hub.Exists:
 			return nil
