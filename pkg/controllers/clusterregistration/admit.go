@@ -56,6 +56,9 @@ func tokenAllows(in input, cluster *fleet.Cluster) string {
 		}
 		return ""
 	}
+	if uid := in.token.Labels[names.RecoveryLabel]; uid != "" && !isRecoveryOf(in.request, cluster, uid) {
+		return fmt.Sprintf("token %s recovers only one existing cluster, with its pinned key; create a separate token for this agent (fleet token create)", in.token.Name)
+	}
 	limits := in.token.Spec
 	if len(limits.ClientIDs) > 0 && !slices.Contains(limits.ClientIDs, in.request.Spec.ClientID) {
 		return fmt.Sprintf("token %s is limited by spec.clientIDs to other clients; add this ClusterRegistration's spec.clientID to the list, or give the agent another token", in.token.Name)

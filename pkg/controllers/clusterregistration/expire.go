@@ -80,7 +80,7 @@ func refusedSince(in input, d decision) (time.Time, bool) {
 	from, known := later(r.CreationTimestamp.Time, c.LastTransitionTime)
 	switch {
 	case denied(r):
-		if c.Reason != reasonDenied || grantedAnew(in) {
+		if c.Reason != reasonDenied || grantedAnew(in) || couldRecover(in) {
 			return time.Time{}, false
 		}
 		return later(from, c.LastUpdateTime)

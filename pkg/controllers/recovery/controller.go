@@ -29,17 +29,19 @@ import (
 const (
 	handlerName     = "fleet-recovery"
 	tokensByCluster = "fleet.recovery.tokens"
+	denialsByKey    = "fleet.recovery.denials"
 )
 
 // Deps are the dependencies of the controller.
 type Deps struct {
-	Clusters fleetv1.ClusterController
-	Tokens   fleetv1.ClusterRegistrationTokenController
-	Secrets  core.SecretController
-	Config   *config.Source
-	Identity *hubidentity.Source
-	Names    names.Namespaces
-	Clock    clock.PassiveClock
+	Clusters      fleetv1.ClusterController
+	Registrations fleetv1.ClusterRegistrationController
+	Tokens        fleetv1.ClusterRegistrationTokenController
+	Secrets       core.SecretController
+	Config        *config.Source
+	Identity      *hubidentity.Source
+	Names         names.Namespaces
+	Clock         clock.PassiveClock
 	// Issue enables automatic recovery. Without it, only `fleet cluster recover` creates tokens.
 	Issue bool
 }
@@ -51,20 +53,37 @@ type handler struct {
 
 // Register adds the controller's handlers and returns the files to serve.
 func Register(ctx context.Context, deps Deps) *Files {
-	h := &handler{Deps: deps}
+	h := newHandler(deps)
+	deps.Clusters.OnChange(ctx, handlerName, h.onCluster)
+	kube.Watch(ctx, handlerName, h.clusterOf, kube.Debounced(deps.Clusters, 0), deps.Tokens, deps.Secrets, deps.Registrations)
+	return &h.files
+}
+
+func newHandler(deps Deps) *handler {
+	deps.Registrations.Cache().AddIndexer(denialsByKey, func(r *fleet.ClusterRegistration) ([]string, error) {
+		if deniesKey(r) {
+			return []string{r.Namespace + "/" + r.Status.ClusterName + "/" + r.Spec.Identity.PublicKey}, nil
+		}
+		return nil, nil
+	})
 	deps.Tokens.Cache().AddIndexer(tokensByCluster, func(t *fleet.ClusterRegistrationToken) ([]string, error) {
 		if uid := t.Labels[names.RecoveryLabel]; uid != "" {
 			return []string{t.Namespace + "/" + uid}, nil
 		}
 		return nil, nil
 	})
-	deps.Clusters.OnChange(ctx, handlerName, h.onCluster)
-	kube.Watch(ctx, handlerName, h.clusterOf, kube.Debounced(deps.Clusters, 0), deps.Tokens, deps.Secrets)
-	return &h.files
+	return &handler{Deps: deps}
 }
 
-// clusterOf maps a recovery token, or its Secret, to its Cluster.
+func deniesKey(r *fleet.ClusterRegistration) bool {
+	return r.Status.Approval != nil && r.Status.Approval.Decision == "deny" && r.Status.ClusterName != "" && r.Spec.Identity != nil
+}
+
+// clusterOf maps a recovery token, its Secret or a denied ClusterRegistration to its Cluster.
 func (h *handler) clusterOf(namespace, name string, obj runtime.Object) ([]relatedresource.Key, error) {
+	if r, ok := obj.(*fleet.ClusterRegistration); ok && deniesKey(r) {
+		return []relatedresource.Key{{Namespace: namespace, Name: r.Status.ClusterName}}, nil
+	}
 	token, _ := obj.(*fleet.ClusterRegistrationToken)
 	var err error
 	if secret, ok := obj.(*corev1.Secret); ok && secret.Type == names.ValuesSecretType {
@@ -120,6 +139,11 @@ func (h *handler) deleteTokens(c *fleet.Cluster) error {
 const maxJoinTime = 30 * time.Second
 
 func (h *handler) issue(key string, c *fleet.Cluster, to recovery.Recipient) error {
+	// The hub would reject a denied key, and each new file would have the agent try again.
+	if denials, err := h.Registrations.Cache().GetByIndex(denialsByKey, key+"/"+to.PublicKey); err != nil || len(denials) > 0 {
+		h.files.remove(key)
+		return err
+	}
 	cfg := h.Config.Get()
 	if wait := min(cfg.AgentHeartbeatInterval.Duration, maxJoinTime) - h.Clock.Since(c.CreationTimestamp.Time); wait > 0 {
 		h.Clusters.EnqueueAfter(c.Namespace, c.Name, wait)
