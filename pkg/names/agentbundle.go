@@ -18,7 +18,14 @@ func IsAgentBundle(bundle, cluster metav1.Object) bool {
 		}
 		owned = true
 	}
-	return !owned && isOfWorkspace(bundle)
+	return !owned && (isOfWorkspace(bundle) || isInSetOf(bundle, cluster))
+}
+
+// isInSetOf recognizes an agent bundle whose owner reference was dropped by a restore.
+func isInSetOf(bundle, cluster metav1.Object) bool {
+	notes := bundle.GetAnnotations()
+	return notes[ApplyPrefix+"id"] == SetManageAgent && notes[ApplyPrefix+"owner-gvk"] == "fleet.cattle.io/v1alpha1, Kind=Cluster" &&
+		notes[ApplyPrefix+"owner-namespace"] == cluster.GetNamespace() && notes[ApplyPrefix+"owner-name"] == cluster.GetName()
 }
 
 // isOfWorkspace is for bundles that the reference made: they belong to the set of their namespace, until this hub writes them.
