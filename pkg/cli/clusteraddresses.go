@@ -88,7 +88,7 @@ func showAddresses(c *cli.Context) error {
 	}
 	report := addressReport{URL: address.URL, Items: []addressRow{}}
 	for i := range clusters {
-		if cluster := &clusters[i]; !registration.IsSkipped(cluster) && !cluster.Spec.Revoked && !cluster.Status.Agent.LastSeen.IsZero() {
+		if cluster := &clusters[i]; hasAgentToMove(cluster) {
 			wanted, err := addressFor(c.Context, h, cluster, address)
 			if err != nil {
 				return err
@@ -97,6 +97,12 @@ func showAddresses(c *cli.Context) error {
 		}
 	}
 	return present(c, report, report.print)
+}
+
+// hasAgentToMove also counts a Cluster that was restored without status: its agent may still use the old hub.
+func hasAgentToMove(c *fleet.Cluster) bool {
+	joined := !c.Status.Agent.LastSeen.IsZero() || c.Annotations[names.IdentityAnnotation] != ""
+	return joined && !registration.IsSkipped(c) && !c.Spec.Revoked
 }
 
 // addressFor applies the overrides in an imported cluster's kubeconfig Secret.

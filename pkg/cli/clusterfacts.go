@@ -155,6 +155,7 @@ func (r factReader) hubFacts(f *explain.Facts) {
 		cfg, _, parsed := config.Parse(cm.Data[names.ConfigKey], config.Config{})
 		if parsed == nil && (cfg.APIServerURL != "" || len(cfg.APIServerCA) > 0) {
 			f.Hub.Value = &explain.Hub{URL: printable(cfg.APIServerURL, maxSentence), CA: cfg.APIServerCA, Source: "the hub's configuration"}
+			f.Hub.Value.RecoveryURL = printable(cfg.RecoveryURL, maxSentence)
 			return
 		}
 	}

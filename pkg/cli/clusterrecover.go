@@ -38,6 +38,8 @@ func clusterRecoverCommand() *cli.Command {
 			"Examples:\n\n   fleet cluster recover -A --dir /srv/www/fleet",
 		Flags: append(listFlags(), outputFlag(), hubNamespaceFlag(),
 			&cli.StringFlag{Name: "dir", Usage: "directory to write the files to (required)"},
+			&cli.StringFlag{Name: "api-server-url", Usage: "hub URL for a site with its own route to the hub (default: the hub's apiServerURL)"},
+			&cli.StringFlag{Name: "api-server-ca-file", Usage: "PEM file with the CA of that URL (default: the hub's apiServerCA)"},
 			&cli.DurationFlag{Name: "ttl", Value: recovery.DefaultTTL, Usage: "lifetime of the files, from 10m to 24h"}),
 		Action: recoverClusters,
 	}
@@ -125,8 +127,15 @@ func newRecoveryWriter(c *cli.Context) (w recoveryWriter, err error) {
 	if w.address, err = configuredAddress(c, w.hub); err != nil {
 		return w, err
 	}
-	if w.address.URL == "" {
-		return w, errors.New("the hub has no apiServerURL: set it in the values of the fleet chart")
+	if path := c.String("api-server-ca-file"); path != "" {
+		ca, err := os.ReadFile(path)
+		if err != nil {
+			return w, fmt.Errorf("--api-server-ca-file: %w", err)
+		}
+		w.address.CA = string(ca)
+	}
+	if w.address.URL = cmp.Or(c.String("api-server-url"), w.address.URL); w.address.URL == "" {
+		return w, errors.New("the hub has no apiServerURL: set it in the values of the fleet chart, or pass --api-server-url")
 	}
 	secret, err := w.hub.clients.CoreV1().Secrets(w.system).Get(c.Context, names.HubIdentitySecret, metav1.GetOptions{})
 	if err == nil {

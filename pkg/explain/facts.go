@@ -42,6 +42,8 @@ type Hub struct {
 	CA []byte
 	// Source is where this was read.
 	Source string
+	// RecoveryURL is empty if recovery is disabled, or if the configuration cannot be read.
+	RecoveryURL string
 }
 
 // Warning is an event of the hub.

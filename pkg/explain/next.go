@@ -149,7 +149,7 @@ func (v *view) nextOfAbsence() string {
 	if v.byHub() {
 		return text + "; otherwise the hub redeploys it 10 minutes after the import."
 	}
-	return text + "; an agent that has joined before, such as a readmitted one, needs the values of a new token."
+	return text + "; an agent that has joined before, such as a readmitted one, needs the values of a new token." + v.recoveryHint()
 }
 
 // nextOfLost is for an agent that cannot go on with what it has.
@@ -157,7 +157,7 @@ func (v *view) nextOfLost() string {
 	if v.byHub() {
 		return "The hub imports the cluster again automatically, with a new token."
 	}
-	return fmt.Sprintf("Action required: the hub cannot reach this cluster. Upgrade the agent's chart with the values of a new token: `fleet token create NAME -n %s --cluster-name %s --wait`, then `fleet token values`.", v.Workspace, v.Name)
+	return fmt.Sprintf("Action required: the hub cannot reach this cluster. Upgrade the agent's chart with the values of a new token: `fleet token create NAME -n %s --cluster-name %s --wait`, then `fleet token values`.", v.Workspace, v.Name) + v.recoveryHint()
 }
 
 // nextOfTrouble is for an agent that was registered.
@@ -172,7 +172,7 @@ func (v *view) nextOfTrouble() string {
 		}
 		return text + "; if only the network is down, the agent reconnects automatically."
 	case v.isFalse(fleet.ClusterConditionAgentConnected):
-		return "The agent reconnects once it is running and can reach the hub. The hub cannot reach this cluster, so check the agent there."
+		return "The agent reconnects once it is running and can reach the hub. The hub cannot reach this cluster, so check the agent there." + v.recoveryHint()
 	case v.suspected():
 		return fmt.Sprintf("Find and stop the cloned agent, then run `fleet cluster approve %s -n %s`. Until then neither agent receives updates.", v.Name, v.Workspace)
 	case v.isFalse(fleet.ClusterConditionAgentUpgraded):

@@ -64,8 +64,8 @@ func decide(in input) decision {
 		d.blocked = fmt.Sprintf("namespace %s is still being deleted; it will be recreated afterwards", d.name)
 		return d
 	case !registration.IsPlaceOf(in.namespace, in.cluster):
-		d.blocked = fmt.Sprintf("namespace %s belongs to another cluster (annotations %s, %s, %s). If that cluster and all its resources were permanently removed, delete the namespace; otherwise use a different name for this Cluster",
-			d.name, names.ClusterNamespaceAnnotation, names.ClusterAnnotation, names.OwnerAnnotation)
+		d.blocked = fmt.Sprintf("namespace %s belongs to another cluster (annotations %s, %s, %s). If this hub was restored from a backup, restore Secret %s too. If that cluster and all its resources were permanently removed, delete the namespace; otherwise use a different name for this Cluster",
+			d.name, names.ClusterNamespaceAnnotation, names.ClusterAnnotation, names.OwnerAnnotation, names.HubIdentitySecret)
 		return d
 	}
 	if in.cluster.Spec.Revoked {
