@@ -26,6 +26,8 @@ type fixture struct {
 	hub             *stage.Stage
 	edges           map[string]*stage.Cluster
 	recoveryAddress string
+	// local makes the next hubs manage their own cluster too.
+	local bool
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -55,13 +57,24 @@ func (f *fixture) installHub(t *testing.T, plane *lab.ControlPlane) *stage.Stage
 	require.NoError(t, err)
 	hub.EndWithTest(f.root)
 	require.NoError(t, hub.InstallHub(stage.Until(t, timeout), map[string]any{
-		"agentHeartbeatInterval": "2s", "recoveryURL": "http://" + f.recoveryAddress, "bootstrap": map[string]any{"enabled": false},
+		"agentHeartbeatInterval": "2s", "recoveryURL": "http://" + f.recoveryAddress,
+		"bootstrap": map[string]any{"enabled": f.local, "agentNamespace": stage.LocalAgentNamespace},
 	}))
 	return hub
 }
 
 func (f *fixture) startController(t *testing.T, recoveryAddress string) {
 	_, err := f.hub.StartController(stage.Until(t, timeout), "--recovery-bind-address="+recoveryAddress)
+	require.NoError(t, err)
+}
+
+// connectLocal runs the hub's own agent. After a restore, the local Cluster is a different Kubernetes cluster.
+func (f *fixture) connectLocal(t *testing.T) {
+	_, err := f.hub.StartAgent(stage.Until(t, timeout), f.hub.Hub, stage.LocalAgentNamespace, "local", "HEARTBEAT_INTERVAL=2s")
+	require.NoError(t, err)
+	_, err = f.hub.AwaitCluster(stage.Until(t, timeout), stage.LocalWorkspace, names.LocalCluster, "connected to this hub", func(c *fleet.Cluster) bool {
+		return stage.Connected(c) && !c.Status.Agent.LastSeen.Before(&c.CreationTimestamp)
+	})
 	require.NoError(t, err)
 }
 

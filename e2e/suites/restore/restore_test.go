@@ -1,15 +1,22 @@
 package restore_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
 	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/rancher/fleet/e2e/lab"
@@ -31,6 +38,8 @@ func TestClustersSurviveTheirHub(t *testing.T) {
 	step("hub destroyed and restored with status", f.restoreDestroyedHub)
 	step("Cluster recreated", f.recreateCluster)
 	step("restored without status beside a live hub", f.restoreBesideLiveHub)
+	step("only workspaces restored", f.restoreWorkspaces)
+	step("restored into a running hub", f.restoreIntoRunningHub)
 	step("revoked", f.revoke)
 }
 
@@ -85,6 +94,7 @@ func (f *fixture) recreateCluster(t *testing.T) {
 func (f *fixture) restoreBesideLiveHub(t *testing.T) {
 	stage.RequireFull(t, "it starts a fifth control plane")
 	old := f.hub
+	f.local = true
 	f.hub = f.installHub(t, lab.New(f.root))
 	takeBackup(t, old.Hub).restore(t, f.hub.Hub, false)
 	f.startController(t, "")
@@ -96,8 +106,15 @@ func (f *fixture) restoreBesideLiveHub(t *testing.T) {
 	_, err = old.AwaitConnected(stage.Until(t, timeout), stage.Workspace, joined)
 	require.NoError(t, err)
 
-	dir := t.TempDir()
-	out, err := f.cli(t.Context(), "recover", "-A", "--dir", dir)
+	f.connectLocal(t)
+	require.Contains(t, f.awaitAddresses(t, "joined Pending"), "Keep the old URL")
+	out, _ := f.cli(t.Context(), "explain", joined, "-n", stage.Workspace)
+	assert.Contains(t, out, "fleet cluster recover")
+
+	dir, caFile := t.TempDir(), filepath.Join(t.TempDir(), "ca.pem")
+	route := shim.Run(f.root, f.hub.HubURL, f.hub.HubCA)
+	require.NoError(t, os.WriteFile(caFile, route.CA(), 0o600))
+	out, err = f.cli(t.Context(), "recover", "-A", "--dir", dir, "--api-server-url", route.URL(), "--api-server-ca-file", caFile)
 	require.NoError(t, err, out)
 	require.Contains(t, out, "imported skipped")
 	require.Contains(t, out, "joined "+dir)
@@ -109,6 +126,46 @@ func (f *fixture) restoreBesideLiveHub(t *testing.T) {
 	defer func() { _ = server.Close() }()
 	f.deliver(t, "after-static-files", imported, joined)
 	f.awaitNoRecoveryTokens(t)
+}
+
+// The hub recreates cluster namespaces and BundleDeployments that a backup omits.
+func (f *fixture) restoreWorkspaces(t *testing.T) {
+	stage.RequireFull(t, "it starts another control plane")
+	next := f.installHub(t, lab.New(f.root))
+	saved := takeBackup(t, f.hub.Hub)
+	for resource, objects := range saved {
+		saved[resource] = slices.DeleteFunc(objects, func(o unstructured.Unstructured) bool {
+			return !strings.HasPrefix(cmp.Or(o.GetNamespace(), o.GetName()), "fleet-") && o.GetName() != names.HubIdentitySecret
+		})
+	}
+	destroy(t, f.hub)
+	saved.restore(t, next.Hub, true)
+	f.hub = next
+	f.startController(t, f.recoveryAddress)
+	f.deliver(t, "after-workspaces", imported, joined)
+	f.connectLocal(t)
+}
+
+// The controller has created another identity, which the administrator overwrites last.
+func (f *fixture) restoreIntoRunningHub(t *testing.T) {
+	stage.RequireFull(t, "it starts another control plane")
+	next := f.installHub(t, lab.New(f.root))
+	saved := takeBackup(t, f.hub.Hub)
+	identity, err := f.hub.Hub.Kube.CoreV1().Secrets(stage.SystemNamespace).Get(t.Context(), names.HubIdentitySecret, metav1.GetOptions{})
+	require.NoError(t, err)
+	destroy(t, f.hub)
+	f.hub = next
+	f.startController(t, f.recoveryAddress)
+	f.connectLocal(t)
+	saved.restore(t, f.hub.Hub, false)
+	_, err = f.hub.AwaitCluster(stage.Until(t, timeout), stage.Workspace, imported, "asking for the identity", func(c *fleet.Cluster) bool {
+		return strings.Contains(stage.Conditions(c.Status.Conditions), names.HubIdentitySecret)
+	})
+	require.NoError(t, err)
+	identity.UID, identity.ResourceVersion = "", ""
+	_, err = f.hub.Hub.Kube.CoreV1().Secrets(stage.SystemNamespace).Update(t.Context(), identity, metav1.UpdateOptions{})
+	require.NoError(t, err)
+	f.deliver(t, "after-identity", imported, joined)
 }
 
 // Readmitting a Cluster must not let the revoked key back in.
