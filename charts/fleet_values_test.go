@@ -9,7 +9,7 @@ import (
 )
 
 func TestEveryValueOfFleetDoesWhatItSays(t *testing.T) {
-	checkValues(t, hub, slices.Concat(fleetConfigRows, fleetPodRows, fleetEnvRows, fleetRightsRows, fleetVoidRows))
+	checkValues(t, hub, slices.Concat(fleetConfigRows, fleetPodRows, fleetEnvRows, fleetRightsRows, fleetShardRows, fleetMonitoringRows, fleetVoidRows))
 }
 
 // Values that end in the configuration.
@@ -165,7 +165,6 @@ var fleetVoidRows = []row{
 	{path: "gitjob", set: "{proxy: a, noProxy: b, priorityClassName: c}"},
 	{path: "helmops.replicas", set: "3"},
 	{path: "imagescan.enabled", set: "true"},
-	{path: "shards", set: "[{id: one, nodeSelector: {a: b}}, {id: two}]"},
 	{path: "migrations.clusterRegistrationCleanup", set: "false"},
 	{path: "migrations.gitrepoJobsCleanup", set: "false"},
 	{path: "migrations.gitrepoHelmURLRegexMigration", set: "false"},

@@ -163,6 +163,30 @@ extraEnv: []
 # Metrics on port 8080, with Service monitoring-fleet-controller, and on port 8081 with Service monitoring-gitjob.
 metrics:
   enabled: true
+  # Upstream Fleet's series for each object, including seven per BundleDeployment. Disable them for a large fleet.
+  perObject: true
+  # A ServiceMonitor for all shards. Needs the Prometheus Operator's CRDs.
+  serviceMonitor:
+    enabled: false
+    # Labels by which your Prometheus selects ServiceMonitors.
+    labels: {}
+    # Scrape interval. Empty uses the default of Prometheus.
+    interval: ""
+  # A PrometheusRule with alerts. Needs the Prometheus Operator's CRDs.
+  prometheusRule:
+    enabled: false
+    # Labels by which your Prometheus selects PrometheusRules.
+    labels: {}
+    # Names of alerts to omit.
+    disabledAlerts: []
+  # A ConfigMap with a Grafana dashboard, labeled grafana_dashboard=1.
+  dashboard:
+    enabled: false
+    # The namespace that Grafana watches, such as cattle-dashboards. Empty uses the release's.
+    namespace: ""
+
+# Log format of the controller and gitjob: text or json.
+logFormat: text
 
 # Enable debug logging. debugLevel sets the verbosity, from 0 to 9.
 debug: false
@@ -243,10 +267,13 @@ insecureSkipHostKeyChecks: false
 # known_hosts lines, in addition to those for GitHub, GitLab, Bitbucket and Azure DevOps.
 additionalKnownHosts: []
 
+# Additional controller and gitjob Deployments, as a list of {id, nodeSelector}. Each reconciles the GitRepos, HelmOps and
+# Bundles whose label fleet.cattle.io/shard-ref has its ID. See docs/guides/sharding.md.
+shards: []
+
 # Ignored: there is no such Deployment, Job or container.
 imagescan:
   enabled: false
-shards: []
 migrations:
   clusterRegistrationCleanup: true
   gitrepoJobsCleanup: true

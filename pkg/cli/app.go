@@ -36,7 +36,11 @@ func run(ctx context.Context, args []string, out, errOut io.Writer) int {
 	if err == nil {
 		return 0
 	}
-	printError(errOut, os.Getenv, err)
+	if logsJSON() {
+		logrus.Error(err)
+	} else {
+		printError(errOut, os.Getenv, err)
+	}
 	return exitCode(err)
 }
 
@@ -112,6 +116,7 @@ func debugFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.BoolFlag{Name: "debug", Usage: "enable debug logging"},
 		&cli.IntFlag{Name: "debug-level", Usage: "debug verbosity, from 0 to 9"},
+		logFormatFlag(),
 	}
 }
 

@@ -77,6 +77,7 @@ func controllerCommand() *cli.Command {
 	flags = append(flags, &cli.StringFlag{Name: "recovery-bind-address", Usage: "issue recovery files for disconnected clusters and serve them on this address"})
 	flags = append(flags, checkFlag("the hub in this namespace is healthy"))
 	flags = append(flags, endpointFlags("FLEET_METRICS_BIND_ADDRESS", "FLEET_HEALTH_BIND_ADDRESS")...)
+	flags = append(flags, scaleFlags()...)
 	return &cli.Command{
 		Name:        "controller",
 		Usage:       "Run the hub controllers",
@@ -96,11 +97,15 @@ func runController(c *cli.Context) error {
 		return checkRole(c, namespace, names.ControllerDeployment, hubWorks)
 	}
 	settings := agentSettings(c, namespace)
+	shard, err := shardFromFlags(c)
+	if err != nil {
+		return err
+	}
 	election, err := process.ElectionFromEnv(os.Getenv)
 	if err != nil {
 		return &usage{err}
 	}
-	election.Namespace, election.Name = namespace, names.ControllerLease
+	election.Namespace, election.Name = namespace, shard.ControllerLease()
 	election.Identity = process.Identity(os.Getenv(envPodName))
 	cfg, err := clientconfig.ForProcess(c.String("kubeconfig"), c.String("context"), "fleet-controller/"+version.Version)
 	if err != nil {
@@ -110,6 +115,7 @@ func runController(c *cli.Context) error {
 		Config: cfg, Names: names.NamespacesOf(namespace), Election: election,
 		Version: version.Version, Settings: settings, RecoveryAddress: c.String("recovery-bind-address"),
 		DisableBootstrap: c.Bool("disable-bootstrap"), TTLRequired: envBool(envTTLRequired), Workers: kindWorkers(os.Getenv),
+		Shard: shard, DisableObjectMetrics: c.Bool(flagNoObjectMetrics),
 		MetricsAddress: metricsAddress(c), HealthAddress: healthAddress(c),
 	})
 }

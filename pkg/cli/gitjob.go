@@ -39,7 +39,7 @@ func gitJobCommand() *cli.Command {
 			&cli.DurationFlag{Name: "sync-timeout", Value: git.DefaultCheckoutTimeout, Usage: "time limit for each of downloading a commit, building its Bundles and storing them"},
 			&cli.StringFlag{Name: "max-repo-size", Value: "1Gi", Usage: "limit for the uncompressed size of a commit, including submodules"},
 			&cli.IntFlag{Name: "max-repo-files", Value: git.DefaultMaxFiles, Usage: "limit for the files and directories of a commit"},
-		}, debugFlags()),
+		}, scaleFlags(), debugFlags()),
 		Action: runGitJob,
 	}
 }
@@ -54,11 +54,15 @@ func runGitJob(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	shard, err := shardFromFlags(c)
+	if err != nil {
+		return err
+	}
 	election, err := process.ElectionFromEnv(os.Getenv)
 	if err != nil {
 		return &usage{err}
 	}
-	election.Namespace, election.Name, election.Identity = namespace, names.GitJobLease, process.Identity(os.Getenv(envPodName))
+	election.Namespace, election.Name, election.Identity = namespace, shard.GitJobLease(), process.Identity(os.Getenv(envPodName))
 	cfg, err := clientconfig.ForProcess(c.String("kubeconfig"), c.String("context"), "fleet-gitjob/"+version.Version)
 	if err != nil {
 		return err
@@ -72,6 +76,7 @@ func runGitJob(c *cli.Context) error {
 	return controllers.RunGitJob(c.Context, controllers.GitJobOptions{
 		Options: controllers.Options{
 			Config: cfg, Names: names.NamespacesOf(namespace), Election: election, Workers: kindWorkers(os.Getenv),
+			Shard: shard, DisableObjectMetrics: c.Bool(flagNoObjectMetrics),
 			MetricsAddress: metricsAddress(c), HealthAddress: healthAddress(c),
 		},
 		DisableGitOps: c.Bool("disable-gitops"), DisableHelmOps: c.Bool("disable-helmops"), WebhookAddress: address(c, "listen"),

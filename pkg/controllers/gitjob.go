@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/sirupsen/logrus"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/record"
@@ -19,6 +20,7 @@ import (
 	"github.com/rancher/fleet/pkg/kube/clientfactory"
 	"github.com/rancher/fleet/pkg/kube/process"
 	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/statusmetrics"
 )
 
 // GitJobOptions configure the process that reads Git and Helm repositories. It is separate from the hub's controller so
@@ -47,10 +49,11 @@ func RunGitJob(ctx context.Context, o GitJobOptions) error {
 		return err
 	}
 	var leads, started atomic.Bool
+	defer export(o.Registry, leaderMetrics(o.Options, "gitjob", &started))()
 	defer serve(ctx, o.Options, &leads, &started)()
 	return process.Lead(ctx, clients, o.Election, func(ctx context.Context) error {
 		leads.Store(true)
-		hub, err := clientfactory.NewHub(ctx, o.Config, clientfactory.HubOptions{SystemNamespace: o.Names.System, KindWorkers: o.Workers})
+		hub, err := clientfactory.NewHub(ctx, o.Config, clientfactory.HubOptions{SystemNamespace: o.Names.System, KindWorkers: o.Workers, Shard: o.Shard})
 		if err != nil {
 			return err
 		}
@@ -67,22 +70,27 @@ func RunGitJob(ctx context.Context, o GitJobOptions) error {
 }
 
 func registerGitJob(ctx context.Context, hub *clientfactory.Hub, o GitJobOptions, events record.EventRecorder) {
+	perObject := o.Registry
+	if o.DisableObjectMetrics {
+		perObject = prometheus.NewRegistry() // not served
+	}
 	if !o.DisableGitOps {
 		gitrepo.Register(ctx, gitrepo.Deps{
 			GitRepos: hub.Fleet.GitRepo(), Bundles: hub.Fleet.Bundle(), Deployments: hub.Fleet.BundleDeployment(),
 			Policies: hub.Fleet.Policy(), Restrictions: hub.Fleet.GitRepoRestriction(), ImageScans: hub.Fleet.ImageScan(),
 			Secrets: hub.Core.Secret(), ConfigMaps: hub.Core.ConfigMap(), CRD: kube.DefinitionOf(hub.Dynamic, names.GitRepoCRD),
-			Events: events, Registry: o.Registry, Git: o.Git, SystemNamespace: o.Names.System,
+			Events: events, Registry: perObject, Git: o.Git, Shard: o.Shard, SystemNamespace: o.Names.System,
 			Workers:     cmp.Or(o.Workers[hub.Fleet.GitRepo().GroupVersionKind()], clientfactory.DefaultWorkers),
 			SyncTimeout: o.SyncTimeout, InsecureSkipHostKeyChecks: o.InsecureSkipHostKeyChecks, DisableOCIStorage: o.DisableOCIStorage,
 		})
+		o.Registry.MustRegister(gitrepo.Totals(statusmetrics.Owned(hub.Fleet.GitRepo().Cache(), o.Shard.Owns))...)
 	}
 	if !o.DisableHelmOps {
 		helmop.Register(ctx, helmop.Deps{
 			HelmOps: hub.Fleet.HelmOp(), Bundles: hub.Fleet.Bundle(), BundleDeployments: hub.Fleet.BundleDeployment(),
-			Policies: hub.Fleet.Policy(), Secrets: hub.Core.Secret(), Events: events,
+			Policies: hub.Fleet.Policy(), Secrets: hub.Core.Secret(), Events: events, Shard: o.Shard,
 		})
-		o.Registry.MustRegister(helmop.NewCollector(hub.Fleet.HelmOp().Cache()))
+		perObject.MustRegister(helmop.NewCollector(statusmetrics.Owned(hub.Fleet.HelmOp().Cache(), o.Shard.Owns)))
 	}
 }
 

@@ -56,6 +56,9 @@ type parts struct {
 // register sets all controllers up, in the order in which they see a changed object. It returns what is to run beside
 // them.
 func register(ctx context.Context, hub *clientfactory.Hub, o Options, hubUID string) ([]func(context.Context), error) {
+	if !o.Shard.IsDefault() {
+		return nil, registerNamedShard(ctx, hub, o)
+	}
 	p := parts{hub: hub, options: o, source: hubconfig.NewSource(o.Version), hubUID: hubUID, agents: agentbundle.NewLedger()}
 	p.identity = &hubidentity.Source{}
 	base := o.Settings

@@ -15,14 +15,14 @@ import (
 	"github.com/rancher/fleet/pkg/names"
 )
 
-// registerDelivery sets up what brings bundles to clusters, and returns its worker loops.
-func registerDelivery(ctx context.Context, p parts) []func(context.Context) {
+// registerBundles sets up the controllers that run in every shard.
+func registerBundles(ctx context.Context, p parts) {
 	hub, clock := p.hub, p.options.Clock
 	bundles, deployments, contents := hub.Fleet.Bundle(), hub.Fleet.BundleDeployment(), hub.Fleet.Content()
 	secrets, configMaps := hub.Core.Secret(), hub.Core.ConfigMap()
 
 	bundle.Register(ctx, bundle.Deps{
-		Bundles: bundles, Deployments: deployments, Contents: contents,
+		Bundles: bundles, Deployments: deployments, Contents: contents, Shard: p.options.Shard,
 		Clusters: hub.Fleet.Cluster(), Groups: hub.Fleet.ClusterGroup(), Mappings: hub.Fleet.BundleNamespaceMapping(),
 		Restrictions: hub.Fleet.GitRepoRestriction(), Namespaces: hub.Core.Namespace(), Secrets: secrets,
 		Policies: hub.Fleet.Policy(), Schedules: hub.Fleet.Schedule().Cache(), Config: p.source, Events: p.events,
@@ -32,8 +32,16 @@ func registerDelivery(ctx context.Context, p parts) []func(context.Context) {
 		MappingDefinition: kube.DefinitionOf(hub.Dynamic, names.MappingDefinition),
 	})
 	bundledeployment.Register(ctx, bundledeployment.Deps{
-		Deployments: deployments, Secrets: secrets, ConfigMaps: configMaps, Clock: clock,
+		Deployments: deployments, Secrets: secrets, ConfigMaps: configMaps, Clock: clock, Shard: p.options.Shard,
 	})
+}
+
+// registerDelivery sets up what brings bundles to clusters, and returns its worker loops.
+func registerDelivery(ctx context.Context, p parts) []func(context.Context) {
+	hub, clock := p.hub, p.options.Clock
+	bundles, deployments, contents, secrets := hub.Fleet.Bundle(), hub.Fleet.BundleDeployment(), hub.Fleet.Content(), hub.Core.Secret()
+
+	registerBundles(ctx, p)
 	content.Register(ctx, content.Deps{Contents: contents, Deployments: deployments, Clock: clock})
 	clusterstatus.Register(ctx, clusterstatus.Deps{
 		Clusters: hub.Fleet.Cluster(), Deployments: deployments, Namespaces: hub.Core.Namespace(), Clock: clock,

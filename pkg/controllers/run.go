@@ -24,6 +24,7 @@ import (
 	"github.com/rancher/fleet/pkg/kube/clientfactory"
 	"github.com/rancher/fleet/pkg/kube/process"
 	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/shard"
 )
 
 // Options are what a hub is started with.
@@ -43,6 +44,10 @@ type Options struct {
 	MetricsAddress, HealthAddress string
 	// RecoveryAddress is where to serve recovery files. Without it, the hub issues none.
 	RecoveryAddress string
+	// Shard is the share of the work that this process does.
+	Shard shard.Shard
+	// DisableObjectMetrics omits the metrics that have series for each object.
+	DisableObjectMetrics bool
 	// Clock is the real one unless a test says otherwise.
 	Clock clock.WithTicker
 	// Registry takes the metrics; nil makes one.
@@ -64,6 +69,7 @@ func Run(ctx context.Context, o Options) error {
 		return fmt.Errorf("clients: %w", err)
 	}
 	var leads, started atomic.Bool
+	defer export(o.Registry, leaderMetrics(o, "controller", &started))()
 	stop := serve(ctx, o, &leads, &started)
 	defer stop()
 	return process.Lead(ctx, clients, o.Election, func(ctx context.Context) error {
@@ -97,7 +103,10 @@ func healthHandler(leads, started *atomic.Bool) http.Handler {
 }
 
 func lead(ctx context.Context, o Options, started *atomic.Bool) error {
-	hub, err := clientfactory.NewHub(ctx, o.Config, clientfactory.HubOptions{SystemNamespace: o.Names.System, UserAgent: o.Config.UserAgent, KindWorkers: o.Workers})
+	hub, err := clientfactory.NewHub(ctx, o.Config, clientfactory.HubOptions{
+		SystemNamespace: o.Names.System, UserAgent: o.Config.UserAgent, KindWorkers: o.Workers,
+		Shard: o.Shard, CountOtherShards: o.Shard.IsDefault(),
+	})
 	if err != nil {
 		return err
 	}
@@ -115,6 +124,7 @@ func lead(ctx context.Context, o Options, started *atomic.Bool) error {
 	if err := hub.Start(ctx); err != nil {
 		return err
 	}
+	defer export(o.Registry, objectMetrics(hub, o))()
 	started.Store(true)
 	logrus.Info("All controllers started")
 	var work sync.WaitGroup

@@ -87,14 +87,14 @@ volumes:
 {{- end -}}
 
 {{- define "fleet.args" -}}
-{{- $args := list -}}
+{{- $args := include "fleet.sharedArgs" . | fromJsonArray -}}
 {{- if eq (toString (.Values.bootstrap).enabled) "false" -}}
 {{- $args = append $args "--disable-bootstrap" -}}
 {{- end -}}
 {{- if eq (toString (.Values.metrics).enabled) "false" -}}
 {{- $args = append $args "--disable-metrics" -}}
 {{- end -}}
-{{- if .Values.serveRecovery -}}
+{{- if and .Values.serveRecovery (not (.shard).id) -}}
 {{- $args = append $args "--recovery-bind-address=:8082" -}}
 {{- end -}}
 {{- if eq (toString .Values.debug) "true" -}}

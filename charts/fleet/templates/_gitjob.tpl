@@ -15,12 +15,15 @@ true
 {{- end -}}
 
 {{- define "fleet.gitjob.labels" -}}
-{{- $own := dict "app" "gitjob" "fleet.cattle.io/shard-id" "" "fleet.cattle.io/shard-default" "true" -}}
+{{- $own := merge (dict "app" "gitjob" "fleet.cattle.io/shard-id" (default "" (.shard).id)) (include "fleet.shardLabel" . | fromYaml) -}}
 {{- toYaml (merge $own (deepCopy (default dict (.Values.extraLabels).gitjob))) -}}
 {{- end -}}
 
 {{- define "fleet.gitjob.args" -}}
 - gitjob
+{{- range include "fleet.sharedArgs" . | fromJsonArray }}
+- {{ . }}
+{{- end }}
 {{- range list "gitops" "helmops" "metrics" }}
 {{- if eq (toString (default dict (index $.Values .)).enabled) "false" }}
 - --disable-{{ . }}

@@ -33,18 +33,18 @@
 {{/* Labels that select the controller's pods. They never change: a Deployment's selector cannot. */}}
 {{- define "fleet.selectorLabels" -}}
 app: fleet-controller
-fleet.cattle.io/shard-id: ""
+fleet.cattle.io/shard-id: {{ default "" (.shard).id | quote }}
 {{- end -}}
 
 {{/* Labels of the controller's pods: the chart's own go before extraLabels. */}}
 {{- define "fleet.podLabels" -}}
 {{- $own := include "fleet.selectorLabels" . | fromYaml -}}
-{{- $_ := set $own "fleet.cattle.io/shard-default" "true" -}}
+{{- $_ := merge $own (include "fleet.shardLabel" . | fromYaml) -}}
 {{- toYaml (merge $own (deepCopy (default dict (.Values.extraLabels).fleetController))) -}}
 {{- end -}}
 
 {{- define "fleet.nodeSelector" -}}
-{{- toYaml (merge (dict "kubernetes.io/os" "linux") (deepCopy (default dict .Values.nodeSelector))) -}}
+{{- toYaml (merge (dict "kubernetes.io/os" "linux") (default dict (.shard).nodeSelector) (deepCopy (default dict .Values.nodeSelector))) -}}
 {{- end -}}
 
 {{- define "fleet.tolerations" -}}

@@ -1,7 +1,11 @@
+{{- range include "fleet.shards" . | fromJsonArray }}
+{{- with set (omit $) "shard" . }}
+{{- $selector := include "fleet.matchLabels" (dict "root" $ "name" (print "fleet-controller" .shard.suffix) "default" (include "fleet.selectorLabels" . | fromYaml)) }}
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: fleet-controller
+  name: fleet-controller{{ .shard.suffix }}
   namespace: {{ .Release.Namespace }}
   labels:
     {{- include "fleet.podLabels" . | nindent 4 }}
@@ -13,7 +17,7 @@ spec:
   replicas: {{ include "fleet.count" (list (.Values.controller).replicas 1) }}
   selector:
     matchLabels:
-      {{- include "fleet.selectorLabels" . | nindent 6 }}
+      {{- $selector | nindent 6 }}
   strategy:
     type: RollingUpdate
     rollingUpdate:
@@ -22,7 +26,7 @@ spec:
   template:
     metadata:
       labels:
-        {{- include "fleet.podLabels" . | nindent 8 }}
+        {{- merge (fromYaml $selector) (include "fleet.podLabels" . | fromYaml) | toYaml | nindent 8 }}
       {{- with (.Values.extraAnnotations).fleetController }}
       annotations:
         {{- toYaml . | nindent 8 }}
@@ -32,3 +36,5 @@ spec:
       {{- include "fleet.podSettings" . | trim | nindent 6 }}
       containers:
         - {{ include "fleet.container" . | nindent 10 | trim }}
+{{- end }}
+{{- end }}

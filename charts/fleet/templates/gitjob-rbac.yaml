@@ -67,7 +67,10 @@ rules:
     verbs: [create]
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
-    resourceNames: [fleet-gitops-leader-election-shard]
+    resourceNames:
+      {{- range include "fleet.shards" . | fromJsonArray }}
+      - fleet-gitops-leader-election-shard{{ with .id }}-{{ . }}{{ end }}
+      {{- end }}
     verbs: [get, update]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -1,8 +1,16 @@
 {{- if include "fleet.gitjob.enabled" . }}
+{{- range include "fleet.shards" . | fromJsonArray }}
+{{- with set (omit $) "shard" . }}
+{{- $default := dict "app" "gitjob" }}
+{{- with .shard.id }}
+{{- $_ := set $default "fleet.cattle.io/shard-id" . }}
+{{- end }}
+{{- $selector := include "fleet.matchLabels" (dict "root" $ "name" (print "gitjob" .shard.suffix) "default" $default) }}
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: gitjob
+  name: gitjob{{ .shard.suffix }}
   namespace: {{ .Release.Namespace }}
   labels:
     {{- include "fleet.gitjob.labels" . | nindent 4 }}
@@ -12,14 +20,13 @@ metadata:
   {{- end }}
 spec:
   replicas: {{ include "fleet.gitjob.replicas" . }}
-  # The same as upstream Fleet's: selectors are immutable, so any other would break helm upgrade and helm rollback.
   selector:
     matchLabels:
-      app: gitjob
+      {{- $selector | nindent 6 }}
   template:
     metadata:
       labels:
-        {{- include "fleet.gitjob.labels" . | nindent 8 }}
+        {{- merge (fromYaml $selector) (include "fleet.gitjob.labels" . | fromYaml) | toYaml | nindent 8 }}
       {{- with (.Values.extraAnnotations).gitjob }}
       annotations:
         {{- toYaml . | nindent 8 }}
@@ -45,18 +52,21 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: monitoring-gitjob
+  name: monitoring-gitjob{{ .shard.suffix }}
   namespace: {{ .Release.Namespace }}
   labels:
     app: gitjob
 spec:
   selector:
     app: gitjob
+    {{- include "fleet.shardLabel" . | nindent 4 }}
   ports:
     - name: metrics
       port: 8081
       targetPort: metrics
       protocol: TCP
+{{- end }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- if ne (toString (.Values.gitops).enabled) "false" }}

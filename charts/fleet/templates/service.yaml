@@ -1,8 +1,11 @@
 {{- if ne (toString (.Values.metrics).enabled) "false" }}
+{{- range include "fleet.shards" . | fromJsonArray }}
+{{- with set (omit $) "shard" . }}
+---
 apiVersion: v1
 kind: Service
 metadata:
-  name: monitoring-fleet-controller
+  name: monitoring-fleet-controller{{ .shard.suffix }}
   namespace: {{ .Release.Namespace }}
   labels:
     app: fleet-controller
@@ -10,10 +13,12 @@ spec:
   type: ClusterIP
   selector:
     app: fleet-controller
-    fleet.cattle.io/shard-default: "true"
+    {{- include "fleet.shardLabel" . | nindent 4 }}
   ports:
     - name: metrics
       port: 8080
       targetPort: metrics
       protocol: TCP
+{{- end }}
+{{- end }}
 {{- end }}

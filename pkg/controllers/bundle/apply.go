@@ -81,6 +81,12 @@ func (h *handler) applyOne(c change) error {
 			return err
 		}
 	}
+	// The name may be taken in another shard, which Create would report only after the values and copies were written.
+	if c.create && !h.Shard.IsDefault() && (c.secret || c.place.copies.due || c.place.copies.access != nil) {
+		if _, err := h.lookLive(c.out.Deployment); err != nil {
+			return err
+		}
+	}
 	if err := h.writeCopies(c.place); err != nil {
 		return err
 	}

@@ -19,6 +19,7 @@ import (
 	fleetv1 "github.com/rancher/fleet/pkg/generated/controllers/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/shard"
 )
 
 const handlerName = "fleet-bundle"
@@ -58,6 +59,7 @@ type Deps struct {
 	// Agents knows which specs of agents' bundles are the hub's own.
 	Agents *agentbundle.Ledger
 	Clock  clock.PassiveClock
+	Shard  shard.Shard
 }
 
 type handler struct {
@@ -70,10 +72,17 @@ type handler struct {
 	slots     chan struct{}
 	waker     *kube.Waker
 	state     state
+	// coverage is nil in the default shard, which caches all BundleDeployments.
+	coverage *shard.Coverage
 }
 
 func newHandler(deps Deps) *handler {
+	var coverage *shard.Coverage
+	if !deps.Shard.IsDefault() {
+		coverage = shard.NewCoverage(deps.Shard, deps.Deployments)
+	}
 	return &handler{
+		coverage:    coverage,
 		Deps:        deps,
 		deployments: kube.NewRecentOf[*fleet.BundleDeployment](remembered, rememberedFor),
 		secrets:     kube.NewRecentOf[*corev1.Secret](remembered, rememberedFor),
@@ -96,6 +105,9 @@ func Register(ctx context.Context, deps Deps) {
 
 func (h *handler) onChange(key string, bundle *fleet.Bundle) (*fleet.Bundle, error) {
 	h.waker.Started()
+	if claimed, err := h.claim(key, bundle); !claimed {
+		return bundle, err
+	}
 	if bundle == nil {
 		return nil, h.bury(key)
 	}

@@ -11,6 +11,7 @@ import (
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/policy"
+	"github.com/rancher/fleet/pkg/shard"
 	"github.com/rancher/fleet/pkg/target"
 )
 
@@ -39,6 +40,9 @@ func (h *handler) deploy(bundle *fleet.Bundle) error {
 }
 
 func (h *handler) deployAll(bundle *fleet.Bundle) error {
+	if err := h.Shard.Check(bundle); err != nil {
+		return &finalError{reason: shard.ReasonUnknown, err: err}
+	}
 	still, err := h.judgeAgent(bundle)
 	if err != nil {
 		return err
@@ -50,6 +54,9 @@ func (h *handler) deployAll(bundle *fleet.Bundle) error {
 	in, err := h.observe(bundle, res)
 	if err != nil {
 		return err
+	}
+	if !h.coverage.Covers(bundle.Namespace+"/"+bundle.Name, in.existing) {
+		return nil // one has just left the cache, and its event requeues the Bundle
 	}
 	in.still = still
 	h.state.bundles.update(bundle.Namespace+"/"+bundle.Name, func(s *bundleState) { s.clusters = len(in.targets) })

@@ -10,7 +10,6 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/kube"
@@ -57,9 +56,7 @@ func (h *handler) removeAll(namespace, name string, unseen bool) error {
 		return err
 	}
 	if len(existing) == 0 {
-		list, err := h.Deployments.List("", metav1.ListOptions{LabelSelector: labels.Set{
-			fleet.BundleLabel: names.LabelValue(name), fleet.BundleNamespaceLabel: namespace,
-		}.String()})
+		list, err := h.Deployments.List("", metav1.ListOptions{LabelSelector: deploymentLabels(namespace, name).String()})
 		if err != nil {
 			return fmt.Errorf("listing BundleDeployments: %w", err)
 		}

@@ -21,6 +21,7 @@ type bundleState struct {
 	staleBackoff    time.Duration // the next delay if the cache is stale again
 	missingSince    time.Time     // set if the Bundle is gone but its BundleDeployments are not
 	kept            verdict       // why those BundleDeployments are kept
+	ignoredShard    string        // the shard label that an Event was recorded for
 }
 
 type deploymentState struct {

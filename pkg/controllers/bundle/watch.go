@@ -63,7 +63,11 @@ func (h *handler) onDeployment(before, now *fleet.BundleDeployment) {
 		}
 		delay := h.unhurried(namespace, name)
 		if now == nil {
-			h.deployments.Deleted(bd.UID)
+			if h.Shard.IsDefault() || bd.DeletionTimestamp != nil {
+				h.deployments.Deleted(bd.UID)
+			} else {
+				h.deployments.Seen(bd) // it may have moved to another shard, and may move back
+			}
 			h.state.deployments.delete(bd.UID)
 			delay = soon
 		} else {

@@ -14,6 +14,7 @@ import (
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	fleetv1 "github.com/rancher/fleet/pkg/generated/controllers/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/shard"
 	"github.com/rancher/fleet/pkg/summary"
 )
 
@@ -29,6 +30,7 @@ type Deps struct {
 	Secrets     core.SecretController
 	ConfigMaps  core.ConfigMapClient
 	Clock       clock.PassiveClock
+	Shard       shard.Shard
 }
 
 type handler struct {
@@ -49,8 +51,8 @@ func Register(ctx context.Context, deps Deps) {
 }
 
 func (h *handler) onChange(key string, bd *fleet.BundleDeployment) (*fleet.BundleDeployment, error) {
-	if bd == nil {
-		return nil, nil
+	if bd == nil || !h.Shard.Owns(bd) {
+		return bd, nil
 	}
 	if bd.DeletionTimestamp != nil {
 		if err := h.release(bd); err != nil {
@@ -74,7 +76,9 @@ func (h *handler) display(bd *fleet.BundleDeployment) error {
 	}
 	whole := func(bd *fleet.BundleDeployment) *fleet.BundleDeployment { return bd }
 	_, err := kube.UpdateStatus(h.Deployments, bd.Namespace, bd.Name, whole, func(latest *fleet.BundleDeployment) {
-		latest.Status.Display = summary.Display(latest)
+		if h.Shard.Owns(latest) { // the cached status of another shard's is incomplete
+			latest.Status.Display = summary.Display(latest)
+		}
 	})
 	if err == nil {
 		h.due.Delete(bd.UID)

@@ -19,6 +19,8 @@ import (
 	fleetv1 "github.com/rancher/fleet/pkg/generated/controllers/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/git"
 	"github.com/rancher/fleet/pkg/git/poll"
+	"github.com/rancher/fleet/pkg/shard"
+	"github.com/rancher/fleet/pkg/statusmetrics"
 )
 
 const handlerName = "gitrepo"
@@ -38,6 +40,7 @@ type Deps struct {
 	Events   record.EventRecorder
 	Registry prometheus.Registerer
 	Git      *git.Client
+	Shard    shard.Shard
 
 	SystemNamespace string
 	// Workers limits how many GitRepos build their Bundles concurrently.
@@ -55,6 +58,7 @@ type handler struct {
 	checkouts *git.Cache
 	building  chan struct{}
 	metrics   *metrics
+	coverage  *shard.Coverage
 
 	// mu guards the map. A state is only used by the worker that reconciles its GitRepo.
 	mu     sync.Mutex
@@ -65,7 +69,8 @@ type handler struct {
 func Register(ctx context.Context, deps Deps) {
 	h := &handler{
 		Deps: deps, ctx: ctx, checkouts: git.NewCache(deps.Git), building: make(chan struct{}, deps.Workers),
-		metrics: newMetrics(deps.Registry, deps.GitRepos.Cache()), states: map[string]*state{},
+		metrics: newMetrics(deps.Registry, statusmetrics.Owned(deps.GitRepos.Cache(), deps.Shard.Owns)), states: map[string]*state{},
+		coverage: shard.NewCoverage(deps.Shard, deps.Deployments),
 	}
 	h.poller = poll.New(ctx, poll.Options{List: deps.Git.List, Changed: func(key string) { h.enqueue(key, 0) }, Observe: h.metrics.polls.observe})
 	h.generator = desired.Generator[*fleet.GitRepo, *input, fleet.GitRepoStatus]{
@@ -78,11 +83,12 @@ func Register(ctx context.Context, deps Deps) {
 }
 
 func (h *handler) reconcile(key string, repo *fleet.GitRepo) error {
-	if repo != nil && repo.DeletionTimestamp == nil {
+	owned := repo != nil && h.Shard.Owns(repo)
+	if owned && repo.DeletionTimestamp == nil {
 		return h.generator.Reconcile(h.ctx, repo)
 	}
 	h.forget(key)
-	if repo == nil {
+	if !owned {
 		return nil
 	}
 	if err := h.finalize(repo); err != nil {

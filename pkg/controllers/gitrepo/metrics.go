@@ -6,10 +6,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 
-	fleetv1 "github.com/rancher/fleet/pkg/generated/controllers/fleet.cattle.io/v1alpha1"
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/git"
 	"github.com/rancher/fleet/pkg/statusmetrics"
 )
@@ -25,10 +24,9 @@ type operationMetrics struct {
 	duration          *prometheus.HistogramVec
 }
 
-func newMetrics(registry prometheus.Registerer, cache fleetv1.GitRepoCache) *metrics {
+func newMetrics(registry prometheus.Registerer, repos func() []*fleet.GitRepo) *metrics {
 	registry.MustRegister(statusmetrics.NewCollector("gitrepo", []string{"name", "namespace", "repo", "branch", "paths"}, func() (objects []statusmetrics.Object) {
-		repos, _ := cache.List(metav1.NamespaceAll, labels.Everything()) // a cache cannot fail to list everything
-		for _, r := range repos {
+		for _, r := range repos() {
 			values := []string{r.Name, r.Namespace, git.Redact(r.Spec.Repo), r.Spec.Branch, strings.Join(r.Spec.Paths, ";")}
 			objects = append(objects, statusmetrics.Object{Labels: values, Status: &r.Status.StatusBase})
 		}
@@ -72,4 +70,30 @@ func (m *metrics) forget(key string) {
 		operation.failed.DeleteLabelValues(values...)
 		operation.duration.DeleteLabelValues(values...)
 	}
+}
+
+// Totals returns the fleet_gitrepos gauges.
+func Totals(repos func() []*fleet.GitRepo) (gauges []prometheus.Collector) {
+	for _, state := range []string{conditionStalled, conditionReady, string(fleet.NotReady)} {
+		options := prometheus.GaugeOpts{Name: "fleet_gitrepos", Help: "GitRepos by state.", ConstLabels: prometheus.Labels{"state": state}}
+		gauges = append(gauges, prometheus.NewGaugeFunc(options, func() (count float64) {
+			for _, repo := range repos() {
+				if metricState(repo) == state {
+					count++
+				}
+			}
+			return count
+		}))
+	}
+	return gauges
+}
+
+// metricState prefers Stalled, because a GitRepo stays Ready while its Git server is down.
+func metricState(repo *fleet.GitRepo) string {
+	for _, kind := range []string{conditionStalled, conditionReady} {
+		if c := conditions.GetCondition(repo.Status.Conditions, kind); c != nil && c.Status == "True" {
+			return kind
+		}
+	}
+	return string(fleet.NotReady)
 }

@@ -1,15 +1,18 @@
 package gitrepo
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/git/poll"
 	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/shard"
 )
 
 const (
@@ -38,10 +41,12 @@ type input struct {
 
 func (h *handler) observe(repo *fleet.GitRepo) (*input, error) {
 	in, key := &input{repo: repo, now: time.Now()}, keyOf(repo)
-	var errs [3]error
+	var errs [4]error
 	in.bundles, errs[0] = h.Bundles.Cache().GetByIndex(byRepo, key)
 	in.deployments, errs[1] = h.Deployments.Cache().GetByIndex(byRepo, key)
-	in.source, errs[2] = h.readSource(repo)
+	in.deployments, errs[2] = h.coverage.All(key, labels.Set{fleet.BundleNamespaceLabel: repo.Namespace, fleet.RepoLabel: repo.Name}, in.deployments, in.bundles...)
+	in.source, errs[3] = h.readSource(repo)
+	in.source.rejected = cmp.Or(problemOf(shard.ReasonUnknown, h.Shard.Check(repo)), in.source.rejected)
 	if err := errors.Join(errs[:]...); err != nil {
 		return nil, err
 	}

@@ -93,6 +93,7 @@ func (s *state) dropBuild() {
 func (h *handler) forget(key string) {
 	h.poller.Unsubscribe(key)
 	h.metrics.forget(key)
+	h.coverage.Forget(key)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if s := h.states[key]; s != nil {

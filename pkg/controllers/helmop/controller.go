@@ -20,6 +20,7 @@ import (
 	fleetcontrollers "github.com/rancher/fleet/pkg/generated/controllers/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/shard"
 )
 
 const (
@@ -37,16 +38,18 @@ type Deps struct {
 	Policies          fleetcontrollers.PolicyController
 	Secrets           corecontrollers.SecretController
 	Events            record.EventRecorder
+	Shard             shard.Shard
 }
 
 type handler struct {
 	Deps
 	versions *poller
+	coverage *shard.Coverage
 }
 
 // Register adds the controller's handlers. It must be called before the caches start.
 func Register(ctx context.Context, deps Deps) {
-	h := &handler{Deps: deps}
+	h := &handler{Deps: deps, coverage: shard.NewCoverage(deps.Shard, deps.BundleDeployments)}
 	h.versions = newPoller(lookUpVersion, func(key string) { kube.Debounced(h.HelmOps, 0).Enqueue(kv.Split(key, "/")) })
 	go h.versions.queue.Run(ctx)
 
@@ -55,7 +58,11 @@ func Register(ctx context.Context, deps Deps) {
 	}
 	h.HelmOps.OnChange(ctx, controllerName, func(key string, op *fleet.HelmOp) (*fleet.HelmOp, error) {
 		switch {
-		case op == nil || op.DeletionTimestamp != nil:
+		case op == nil || !h.Shard.Owns(op):
+			h.versions.forget(key)
+			h.coverage.Forget(key)
+			return op, nil
+		case op.DeletionTimestamp != nil:
 			h.versions.forget(key)
 			return op, h.finalize(op)
 		case !slices.Contains(op.Finalizers, names.HelmOpFinalizer):

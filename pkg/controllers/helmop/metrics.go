@@ -5,18 +5,15 @@ import (
 	"net/url"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"k8s.io/apimachinery/pkg/labels"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
-	fleetcontrollers "github.com/rancher/fleet/pkg/generated/controllers/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/statusmetrics"
 )
 
 // NewCollector returns the fleet_helmop_* gauges.
-func NewCollector(cache fleetcontrollers.HelmOpCache) prometheus.Collector {
+func NewCollector(ops func() []*fleet.HelmOp) prometheus.Collector {
 	return statusmetrics.NewCollector("helmop", []string{"name", "namespace", "repo", "chart", "version"}, func() (objects []statusmetrics.Object) {
-		ops, _ := cache.List("", labels.Everything()) // listing a cache does not fail
-		for _, op := range ops {
+		for _, op := range ops() {
 			helm := cmp.Or(op.Spec.Helm, &fleet.HelmOptions{})
 			objects = append(objects, statusmetrics.Object{
 				Labels: []string{op.Name, op.Namespace, withoutCredentials(helm.Repo), withoutCredentials(helm.Chart), op.Status.Version},

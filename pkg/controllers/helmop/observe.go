@@ -13,6 +13,7 @@ import (
 	"github.com/rancher/fleet/pkg/bundlereader/store"
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/policy"
+	"github.com/rancher/fleet/pkg/shard"
 )
 
 // observed is everything that one reconcile of a HelmOp depends on.
@@ -62,9 +63,14 @@ func (h *handler) observe(op *fleet.HelmOp) (*observed, error) {
 		if o.deployments, err = h.BundleDeployments.Cache().GetByIndex(byHelmOp, key); err != nil {
 			return nil, err
 		}
+		match := labels.Set{fleet.BundleNamespaceLabel: op.Namespace, fleet.HelmOpLabel: op.Name}
+		if o.deployments, err = h.coverage.All(key, match, o.deployments, existing); err != nil {
+			return nil, err
+		}
 	}
 	auth, authErr := h.credentials(o)
 	o.rejected = cmp.Or(
+		problemOf(shard.ReasonUnknown, h.Shard.Check(op)),
 		problemOf(policy.ReasonViolation, violation),
 		problemOf(reasonInvalidSpec, validate(op)),
 		problemOf(reasonInvalidSecret, authErr),

@@ -21,12 +21,14 @@ import (
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
+	"github.com/rancher/fleet/pkg/shard"
 )
 
 // caches is lasso's cache factory, which knows in addition what was asked of it, and keeps managedFields out of memory.
 type caches struct {
 	cache.SharedCacheFactory
 	options *cache.SharedCacheFactoryOptions
+	shard   shard.Shard
 
 	lock  sync.Mutex
 	known map[schema.GroupVersionKind]cached
@@ -57,7 +59,14 @@ func (c *caches) ForResourceKind(gvr schema.GroupVersionResource, kind string, n
 		return informer, nil
 	}
 	c.known[gvk] = cached{gvk: gvk, gvr: gvr, namespaced: namespaced, informer: informer}
-	return informer, informer.SetTransform(TrimForCache)
+	return informer, informer.SetTransform(c.trim)
+}
+
+func (c *caches) trim(obj any) (any, error) {
+	if bd, ok := obj.(*fleet.BundleDeployment); ok && !c.shard.Owns(bd) {
+		bd.Status.Resources = nil
+	}
+	return TrimForCache(obj)
 }
 
 // all are the kinds asked for so far, ordered by name.

@@ -29,6 +29,7 @@ import (
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	fleetv1 "github.com/rancher/fleet/pkg/generated/controllers/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/kube/clientconfig"
+	"github.com/rancher/fleet/pkg/shard"
 )
 
 // DefaultWorkers is how many keys of one kind are worked on at once.
@@ -46,6 +47,10 @@ type HubOptions struct {
 	// Workers for each kind, DefaultWorkers if 0. KindWorkers are those of single kinds.
 	Workers     int
 	KindWorkers map[schema.GroupVersionKind]int
+	// Shard limits the cache of BundleDeployments to those that it owns.
+	Shard shard.Shard
+	// CountOtherShards also caches the other BundleDeployments, without status.resources. Their status must not be written.
+	CountOtherShards bool
 }
 
 // Hub is everything that the hub's controllers share: clients, cached controllers, the apply engine. All kinds hang on one
@@ -88,7 +93,11 @@ func NewHub(_ context.Context, cfg *rest.Config, opts HubOptions) (*Hub, error) 
 		return nil, fmt.Errorf("hub clients: %w", err)
 	}
 	scopes := hubScopes(opts.SystemNamespace)
+	if opts.Shard.Enabled() && !opts.CountOtherShards {
+		scopes.KindTweakList[fleet.SchemeGroupVersion.WithKind("BundleDeployment")] = func(o *metav1.ListOptions) { o.LabelSelector = opts.Shard.Selector() }
+	}
 	hubCaches := newCaches(cache.NewSharedCachedFactory(alwaysHealthy{clientFactory}, scopes), scopes)
+	hubCaches.shard = opts.Shard
 	controllers := controller.NewSharedControllerFactory(hubCaches, &controller.SharedControllerFactoryOptions{
 		DefaultWorkers:         opts.Workers,
 		KindWorkers:            opts.KindWorkers,

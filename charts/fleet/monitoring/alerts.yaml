@@ -1,0 +1,76 @@
+# A Prometheus rule file. No rule needs the per-object metrics.
+groups:
+  - name: fleet
+    rules:
+      - alert: FleetControllerDown
+        expr: absent(fleet_leader{role="controller", shard_id=""} == 1)
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The Fleet controller has no working leader. Check the Pods of Deployment fleet-controller."
+      - alert: FleetGitJobDown
+        expr: absent(fleet_leader{role="gitjob", shard_id=""} == 1)
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "GitRepos and HelmOps are not being synced. Check the Pods of Deployment gitjob."
+      - alert: FleetShardDown
+        expr: max by (role, shard_id) (fleet_shard_configured) unless on (role, shard_id) fleet_leader == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The {{ $labels.role }} of shard {{ $labels.shard_id }} has no working leader. Check its Pods, or move its objects to another shard."
+      - alert: FleetClustersOffline
+        expr: sum(fleet_clusters{state=~"Silent|CredentialInvalid"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} registered clusters are not connected. Run fleet cluster list -A."
+      - alert: FleetAllClustersOffline
+        expr: sum(fleet_clusters{state="Silent", joined_by!="local"}) > 1 and sum(fleet_clusters{state="Connected", joined_by!="local"}) == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "No downstream cluster is connected. Check the address and certificate of the hub's API server."
+      - alert: FleetCredentialExpiring
+        expr: sum by (credential) (fleet_cluster_credentials{ends=~"expired|<1d|<7d", credential!="agent"} or fleet_cluster_credentials{ends="expired"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.credential }} credential of {{ $value }} clusters has expired or expires within 7 days. Run fleet cluster explain."
+      - alert: FleetIdentityConflict
+        expr: sum(fleet_registration_ungranted_requests{reason="IdentityConflict"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A ClusterRegistration claims a Cluster that is pinned to another key. Approve or deny it with fleet registration."
+      - alert: FleetRegistrationsPending
+        expr: sum by (reason) (fleet_registration_ungranted_requests{reason!~"Denied|Deleted|Revoked|IdentityConflict"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} ClusterRegistrations are not granted ({{ $labels.reason }}). Run fleet registration list -A."
+      - alert: FleetProvenanceNotEnforced
+        expr: max(fleet_registration_provenance_enforced) == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The API server does not verify who creates ClusterRegistrations. See the ProvenanceEnforced condition of a registration token."
+      - alert: FleetBundlesRefused
+        expr: sum(fleet_bundles{state="Refused"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} Bundles have an error that needs user action. Run fleet bundle list -A."
+      - alert: FleetBundleDeploymentsFailing
+        expr: sum by (of) (fleet_bundledeployments{state="ErrApplied"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} BundleDeployments of {{ $labels.of }} bundles could not be applied. Run fleet bundle list -A."
+      - alert: FleetGitReposStalled
+        expr: sum(fleet_gitrepos{state="Stalled"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} GitRepos cannot be polled or synced. Run fleet gitrepo list -A."

@@ -1,0 +1,72 @@
+{{- $metrics := default dict .Values.metrics }}
+{{- if ne (toString $metrics.enabled) "false" }}
+{{- if eq (toString ($metrics.serviceMonitor).enabled) "true" }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+metadata:
+  name: fleet
+  namespace: {{ .Release.Namespace }}
+  {{- include "fleet.monitoringLabels" $metrics.serviceMonitor.labels }}
+spec:
+  selector:
+    matchExpressions:
+      - {key: app, operator: In, values: [fleet-controller, gitjob]}
+  endpoints:
+    - port: metrics
+      {{- with $metrics.serviceMonitor.interval }}
+      interval: {{ quote . }}
+      {{- end }}
+{{- end }}
+{{- if eq (toString ($metrics.prometheusRule).enabled) "true" }}
+{{- $all := (first (.Files.Get "monitoring/alerts.yaml" | fromYaml).groups).rules }}
+{{- $disabled := default list $metrics.prometheusRule.disabledAlerts }}
+{{- if not (include "fleet.gitjob.enabled" .) }}
+{{- $disabled = append $disabled "FleetGitJobDown" }}
+{{- end }}
+{{- $rules := list }}
+{{- range $all }}
+{{- if not (has .alert $disabled) }}
+{{- $rules = append $rules . }}
+{{- end }}
+{{- $disabled = without $disabled .alert }}
+{{- end }}
+{{- with $disabled }}
+{{- fail (printf "value metrics.prometheusRule.disabledAlerts names unknown alerts %v: see the chart's monitoring/alerts.yaml" .) }}
+{{- end }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  name: fleet
+  namespace: {{ .Release.Namespace }}
+  {{- include "fleet.monitoringLabels" $metrics.prometheusRule.labels }}
+spec:
+  groups:
+    - name: fleet
+      rules:
+        {{- toYaml $rules | nindent 8 }}
+{{- end }}
+{{- if eq (toString ($metrics.dashboard).enabled) "true" }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: fleet-grafana-dashboard
+  namespace: {{ default .Release.Namespace $metrics.dashboard.namespace | quote }}
+  labels:
+    grafana_dashboard: "1"
+data:
+  fleet-overview.json: |
+    {{- .Files.Get "monitoring/dashboard.json" | trim | nindent 4 }}
+{{- end }}
+{{- end }}
+
+{{- define "fleet.monitoringLabels" }}
+{{- with . }}
+  labels:
+    {{- range $key, $value := . }}
+    {{ quote $key }}: {{ include "fleet.labelValue" (list $key $value) | quote }}
+    {{- end }}
+{{- end }}
+{{- end }}

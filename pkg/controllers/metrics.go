@@ -1,0 +1,54 @@
+package controllers
+
+import (
+	"sync/atomic"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rancher/fleet/pkg/kube/clientfactory"
+	"github.com/rancher/fleet/pkg/statusmetrics"
+)
+
+// leaderMetrics let an alert find a shard that has no working leader, even if it has no Pod to scrape.
+func leaderMetrics(o Options, role string, started *atomic.Bool) []prometheus.Collector {
+	gauge := func(name, help, id string, value func() float64) prometheus.Collector {
+		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help, ConstLabels: prometheus.Labels{"role": role, "shard_id": id}}, value)
+	}
+	all := []prometheus.Collector{gauge("fleet_leader", "1 if this process leads its shard and has started its controllers, otherwise 0.", o.Shard.ID, func() float64 {
+		if started.Load() {
+			return 1
+		}
+		return 0
+	})}
+	for _, id := range o.Shard.Named {
+		all = append(all, gauge("fleet_shard_configured", "1 for each configured shard other than the default.", id, func() float64 { return 1 }))
+	}
+	return all
+}
+
+// objectMetrics returns the collectors for the objects that this controller owns.
+func objectMetrics(hub *clientfactory.Hub, o Options) []prometheus.Collector {
+	if o.DisableObjectMetrics {
+		return nil
+	}
+	all := []prometheus.Collector{
+		statusmetrics.Bundles(statusmetrics.Owned(hub.Fleet.Bundle().Cache(), o.Shard.Owns)),
+		statusmetrics.BundleDeployments(statusmetrics.Owned(hub.Fleet.BundleDeployment().Cache(), o.Shard.Owns)),
+	}
+	if !o.Shard.IsDefault() {
+		return all
+	}
+	return append(all,
+		statusmetrics.Clusters(statusmetrics.All(hub.Fleet.Cluster().Cache())),
+		statusmetrics.ClusterGroups(statusmetrics.All(hub.Fleet.ClusterGroup().Cache())))
+}
+
+// export registers collectors until the returned function is called.
+func export(registry prometheus.Registerer, collectors []prometheus.Collector) (stop func()) {
+	registry.MustRegister(collectors...)
+	return func() {
+		for _, c := range collectors {
+			registry.Unregister(c)
+		}
+	}
+}
