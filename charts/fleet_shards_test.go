@@ -14,7 +14,7 @@ import (
 )
 
 var fleetShardRows = []row{
-	{path: "shards", set: "[{id: b}, {id: 0}, {id: b}]", want: all(args("--shards=0,b"), gitJobHas("--shards=0,b"))},
+	{path: "shards", set: "[{id: b}, {id: 0}, {id: b}]", want: gitJobHas("--shards=0,b")},
 	{path: "shards", set: "[{id: Team_A}]", refused: `shards[0].id is "Team_A"`},
 	{path: "shards", set: "[{id: a}, {id: longer-than-a-service-name-fits}]", refused: "shards[1].id"},
 	{path: "shards", set: "[{name: a}]", refused: "shards"},
@@ -42,6 +42,7 @@ func TestShards(t *testing.T) {
 	for _, app := range []string{"fleet-controller", "gitjob"} {
 		a := spec(app + "-shard-a").Template.Spec
 		assert.Contains(t, a.Containers[0].Args, "--shard-id=a")
+		assert.Contains(t, spec(app).Template.Spec.Containers[0].Args, "--shards=7,a")
 		assert.Equal(t, map[string]string{"kubernetes.io/os": "linux", "zone": "1", "disk": "ssd"}, a.NodeSelector)
 		assert.Equal(t, "any", spec(app + "-shard-7").Template.Spec.NodeSelector["zone"])
 	}
