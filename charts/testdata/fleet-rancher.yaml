@@ -540,6 +540,7 @@ rules:
   - coordination.k8s.io
   resourceNames:
   - fleet-gitops-leader-election-shard
+  - fleet-helmops-leader-election-shard
   resources:
   - leases
   verbs:
@@ -716,6 +717,7 @@ spec:
     targetPort: metrics
   selector:
     app: gitjob
+    fleet.cattle.io/shard-default: "true"
 status:
   loadBalancer: {}
 ---
@@ -1016,9 +1018,10 @@ spec:
   failurePolicy: Fail
   matchConditions:
   - expression: 'request.userInfo.username != ''system:serviceaccount:cattle-fleet-system:fleet-controller''
-      && [''fleet.cattle.io/identity'', ''fleet.cattle.io/import'', ''fleet.cattle.io/place''].exists(key,
-      request.operation == ''CREATE'' ? object.metadata.?annotations[?key].hasValue()
-      : object.metadata.?annotations[?key] != oldObject.metadata.?annotations[?key])'
+      && [''fleet.cattle.io/identity'', ''fleet.cattle.io/import'', ''fleet.cattle.io/place'',
+      ''fleet.cattle.io/restored''].exists(key, request.operation == ''CREATE'' ?
+      object.metadata.?annotations[?key].hasValue() : object.metadata.?annotations[?key]
+      != oldObject.metadata.?annotations[?key])'
     name: changes-the-hubs-own
   matchConstraints:
     resourceRules:

@@ -209,6 +209,7 @@ rules:
       - get,list,watch configmaps
       - create leases.coordination.k8s.io
       - get,update leases.coordination.k8s.io fleet-gitops-leader-election-shard
+      - get,update leases.coordination.k8s.io fleet-helmops-leader-election-shard
 
 requests:
   # The import account: it asks, and looks at what it asked for.

@@ -70,6 +70,7 @@ rules:
     resourceNames:
       {{- range include "fleet.shards" . | fromJsonArray }}
       - fleet-gitops-leader-election-shard{{ with .id }}-{{ . }}{{ end }}
+      - fleet-helmops-leader-election-shard{{ with .id }}-{{ . }}{{ end }}
       {{- end }}
     verbs: [get, update]
 ---
