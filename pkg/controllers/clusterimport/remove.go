@@ -8,10 +8,10 @@ import (
 	"github.com/sirupsen/logrus"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/kubernetes"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/agentobjects"
 	"github.com/rancher/fleet/pkg/kube/clientfactory"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
@@ -90,45 +90,6 @@ func agentNamespaces(f facts) []string {
 	return append([]string{f.record.Namespace}, f.record.Previous...)
 }
 
-// deleteAgent removes an agent's objects from a namespace, the Deployment first, so that nothing runs without its
-// account, and the Lease of its election last, which a pod that ends may still write. The namespace stays, with all that
-// others have there. still is asked before each of them whether it may go on.
-func deleteAgent(ctx context.Context, d *clientfactory.Downstream, namespace string, still func() error) error {
-	for _, step := range agentParts(d.Clients, namespace) {
-		if err := still(); err != nil {
-			return err
-		}
-		background := metav1.DeletePropagationBackground
-		err := step.remove(ctx, step.name, metav1.DeleteOptions{PropagationPolicy: &background})
-		if err != nil && !apierrors.IsNotFound(err) {
-			return fmt.Errorf("removing the agent's %s %s from %s: %w", step.kind, step.name, namespace, err)
-		}
-	}
-	return nil
-}
-
-type part struct {
-	kind, name string
-	remove     func(context.Context, string, metav1.DeleteOptions) error
-}
-
-func agentParts(c kubernetes.Interface, ns string) []part {
-	return []part{
-		{"Deployment", names.AgentDeployment, c.AppsV1().Deployments(ns).Delete},
-		{"StatefulSet", names.AgentDeployment, c.AppsV1().StatefulSets(ns).Delete},
-		{"ClusterRoleBinding", names.AgentRoleBinding(ns), c.RbacV1().ClusterRoleBindings().Delete},
-		{"ClusterRole", names.AgentRole(ns), c.RbacV1().ClusterRoles().Delete},
-		{"Secret", names.AgentCredentialStore, c.CoreV1().Secrets(ns).Delete},
-		{"Secret", names.AgentBootstrapSecret, c.CoreV1().Secrets(ns).Delete},
-		{"Secret", names.AgentIdentitySecret, c.CoreV1().Secrets(ns).Delete},
-		{"ConfigMap", names.AgentConfigMap, c.CoreV1().ConfigMaps(ns).Delete},
-		{"ServiceAccount", names.AgentAccount, c.CoreV1().ServiceAccounts(ns).Delete},
-		{"NetworkPolicy", names.AgentNetworkPolicy, c.NetworkingV1().NetworkPolicies(ns).Delete},
-		{"PodDisruptionBudget", names.AgentDisruptionBudget, c.PolicyV1().PodDisruptionBudgets(ns).Delete},
-		{"Lease", names.AgentElectionLease, c.CoordinationV1().Leases(ns).Delete},
-	}
-}
-
 // teardown removes the agent of the local cluster, after it is proved that the kubeconfig leads to the hub itself: a
 // cluster that is merely named local keeps its agent.
 func (h *handler) teardown(ctx context.Context, d *clientfactory.Downstream, f facts) (message string, err error) {
@@ -200,7 +161,7 @@ func (r removal) run(ctx context.Context) error {
 		s, err = r.confirm(ctx, expected)
 		return err
 	}
-	if err := deleteAgent(ctx, r.d, r.namespace, still); err != nil {
+	if err := agentobjects.Delete(ctx, r.d.Clients, r.namespace, still); err != nil {
 		return err
 	}
 	if err := still(); err != nil || !s.mark.found {

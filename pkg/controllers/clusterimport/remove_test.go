@@ -21,6 +21,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/kube/agentobjects"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -83,15 +84,15 @@ func TestAnAgentIsRemovedWholeAndAlone(t *testing.T) {
 	defer client.Close()
 	d.Reset()
 
-	require.NoError(t, deleteAgent(t.Context(), client, "old", always))
+	require.NoError(t, agentobjects.Delete(t.Context(), client.Clients, "old", always))
 
 	assert.Equal(t, want, d.objects())
 	assert.Contains(t, d.Writes()[0].Path, "/deployments/", "nothing runs without its account")
-	require.NoError(t, deleteAgent(t.Context(), client, "old", always), "a second time is no error")
+	require.NoError(t, agentobjects.Delete(t.Context(), client.Clients, "old", always), "a second time is no error")
 
 	d.put(everything("old")...)
 	d.refuse("/configmaps/", http.StatusForbidden, metav1.StatusReasonForbidden, "no")
-	assert.ErrorContains(t, deleteAgent(t.Context(), client, "old", always), "ConfigMap fleet-agent from old")
+	assert.ErrorContains(t, agentobjects.Delete(t.Context(), client.Clients, "old", always), "ConfigMap fleet-agent from old")
 }
 
 // The old agent runs until the new one has reported from its namespace; then it goes, with all that it had.
@@ -184,7 +185,7 @@ func looksOfARemoval(t *testing.T) int {
 	client, err := h.connect(h.client(t, d))
 	require.NoError(t, err)
 	defer client.Close()
-	return 1 + len(agentParts(client.Clients, "old")) + 1
+	return 1 + len(agentobjects.List(client.Clients, "old")) + 1
 }
 
 // Another hub's import takes the namespace over while the old agent is removed, at whatever moment: its agent is spared.
