@@ -6,6 +6,8 @@ ARG GO=1.26
 ARG BUILD_IMAGE=docker.io/library/golang:${GO}
 FROM --platform=$BUILDPLATFORM ${BUILD_IMAGE} AS build
 ARG VERSION=dev
+# Where the charts embedded for `fleet install` pull their images from.
+ARG REGISTRY=
 # Without defaults, which would take the place of the platform that is asked for.
 ARG TARGETOS
 ARG TARGETARCH
@@ -14,7 +16,7 @@ COPY go.mod go.sum ./
 COPY pkg/apis/go.mod pkg/apis/go.sum pkg/apis/
 RUN go mod download
 COPY . .
-RUN GOOS=$TARGETOS GOARCH=$TARGETARCH VERSION=$VERSION scripts/build
+RUN GOOS=$TARGETOS GOARCH=$TARGETARCH VERSION=$VERSION REGISTRY=$REGISTRY scripts/build
 # COPY keeps the mode of a directory only if it is inside the one that is copied.
 RUN mkdir -p /rootfs/usr && mv bin /rootfs/usr/ && cp -R package/etc /rootfs/ && chmod -R a+rX /rootfs && mkdir -m 1777 /rootfs/tmp
 

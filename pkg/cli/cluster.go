@@ -18,7 +18,7 @@ import (
 func clusterCommand() *cli.Command {
 	return &cli.Command{
 		Name:        "cluster",
-		Usage:       "List, check, redeploy and revoke clusters",
+		Usage:       "Add, list, check, redeploy, revoke and remove clusters",
 		Description: "Examples:\n\n   fleet cluster list\n   fleet cluster explain edge-1",
 		Subcommands: []*cli.Command{
 			{
@@ -36,6 +36,8 @@ func clusterCommand() *cli.Command {
 			clusterAddressesCommand(),
 			clusterRecoverCommand(),
 			checkCommand(),
+			clusterAddCommand(),
+			clusterRemoveCommand(),
 		},
 	}
 }

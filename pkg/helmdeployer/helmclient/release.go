@@ -1,0 +1,154 @@
+// Package helmclient manages releases exactly as the helm command does, so that users can go on managing them with it.
+// The CLI uses it for Fleet's own charts. Bundles go through package helmdeployer.
+package helmclient
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"helm.sh/helm/v3/pkg/action"
+	"helm.sh/helm/v3/pkg/chart"
+	"helm.sh/helm/v3/pkg/chartutil"
+	"helm.sh/helm/v3/pkg/kube"
+	"helm.sh/helm/v3/pkg/release"
+	"helm.sh/helm/v3/pkg/storage/driver"
+	"k8s.io/cli-runtime/pkg/resource"
+
+	"github.com/rancher/fleet/pkg/kube/userclient"
+)
+
+// The defaults of the helm command.
+const (
+	maxHistory  = 10
+	hookTimeout = 5 * time.Minute
+)
+
+// Release is a Helm release that may not exist yet.
+type Release struct {
+	// Current is the latest revision, or nil if the release is not installed.
+	Current *release.Release
+
+	client          *userclient.Client
+	config          *action.Configuration
+	namespace, name string
+}
+
+func discard(string, ...any) {}
+
+// Open reads a release. It sets Helm's process-wide field manager, so the agent must not call it.
+func Open(client *userclient.Client, namespace, name string) (*Release, error) {
+	kube.ManagedFieldsManager = "helm"
+	r := &Release{client: client, config: &action.Configuration{}, namespace: namespace, name: name}
+	if err := r.config.Init(client.RESTClientGetter(namespace), namespace, "secret", discard); err != nil {
+		return nil, r.wrap(err)
+	}
+	last, err := r.config.Releases.Last(name)
+	if err != nil && !errors.Is(err, driver.ErrReleaseNotFound) {
+		return nil, r.wrap(err)
+	}
+	if err == nil && last.Info.Status != release.StatusUninstalled {
+		r.Current = last
+	}
+	return r, nil
+}
+
+func (r *Release) wrap(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("release %s/%s: %w", r.namespace, r.name, err)
+}
+
+// DryRun reports invalid values and conflicts with existing objects, and changes nothing.
+func (r *Release) DryRun(ctx context.Context, c *chart.Chart, values chartutil.Values) error {
+	_, err := r.run(ctx, c, values, "server")
+	return r.wrap(err)
+}
+
+// Apply installs or upgrades the release, unless it has this chart and these values and all its objects exist.
+func (r *Release) Apply(ctx context.Context, c *chart.Chart, values chartutil.Values, logf userclient.Logf) error {
+	if r.upToDate(c, values) {
+		logf("Release %s/%s is up to date.", r.namespace, r.name)
+		return nil
+	}
+	applied, err := r.run(ctx, c, values, "none")
+	if err != nil {
+		return r.wrap(err)
+	}
+	verb := "Upgraded"
+	if r.Current == nil {
+		verb = "Installed"
+	}
+	r.Current = applied
+	logf("%s release %s/%s (version %s, revision %d).", verb, r.namespace, r.name, c.AppVersion(), applied.Version)
+	return nil
+}
+
+func (r *Release) run(ctx context.Context, c *chart.Chart, values chartutil.Values, dryRun string) (*release.Release, error) {
+	if r.Current == nil {
+		install := action.NewInstall(r.config)
+		install.Namespace, install.ReleaseName, install.CreateNamespace, install.Replace = r.namespace, r.name, true, true
+		install.DryRunOption, install.DisableOpenAPIValidation, install.Timeout = dryRun, true, hookTimeout
+		return install.RunWithContext(ctx, c, values)
+	}
+	if status := r.Current.Info.Status; status.IsPending() {
+		return nil, fmt.Errorf("its status is %s: if no other Helm operation is running, discard that revision with "+
+			"`kubectl -n %s delete secret sh.helm.release.v1.%s.v%d`", status, r.namespace, r.name, r.Current.Version)
+	}
+	upgrade := action.NewUpgrade(r.config)
+	upgrade.Namespace, upgrade.ResetValues, upgrade.MaxHistory = r.namespace, true, maxHistory
+	upgrade.DryRunOption, upgrade.DisableOpenAPIValidation, upgrade.Timeout = dryRun, true, hookTimeout
+	return upgrade.RunWithContext(ctx, r.name, c, values)
+}
+
+func (r *Release) upToDate(c *chart.Chart, values chartutil.Values) bool {
+	if r.Current == nil || r.Current.Info.Status != release.StatusDeployed {
+		return false
+	}
+	// Compare the stored form, in which all numbers have one type.
+	have, haveErr := json.Marshal(release.Release{Chart: r.Current.Chart, Config: r.Current.Config})
+	want, wantErr := json.Marshal(release.Release{Chart: c, Config: values})
+	if haveErr != nil || wantErr != nil || !bytes.Equal(have, want) {
+		return false
+	}
+	objects, err := r.objects()
+	return err == nil && !slices.ContainsFunc(objects, func(object *resource.Info) bool { return object.Get() != nil })
+}
+
+func (r *Release) objects() (kube.ResourceList, error) {
+	return r.config.KubeClient.Build(strings.NewReader(r.Current.Manifest), false)
+}
+
+// Wait waits until the objects of an installed release are ready. Unlike with helm --wait, a timeout leaves it deployed.
+func (r *Release) Wait(ctx context.Context, timeout time.Duration, logf userclient.Logf) error {
+	objects, err := r.objects()
+	if err != nil {
+		return r.wrap(err)
+	}
+	checker := kube.NewReadyChecker(r.client, discard, kube.PausedAsReady(true))
+	return r.wrap(userclient.Wait(ctx, timeout, logf, func(ctx context.Context) (string, error) {
+		for ; len(objects) > 0; objects = objects[1:] {
+			if ready, err := checker.IsReady(ctx, objects[0]); err != nil || !ready {
+				return "Waiting for " + objects[0].Mapping.GroupVersionKind.Kind + " " + objects[0].Name, err
+			}
+		}
+		return "", nil
+	}))
+}
+
+// Uninstall removes the release if it is installed.
+func (r *Release) Uninstall() error {
+	if r.Current == nil {
+		return nil
+	}
+	uninstall := action.NewUninstall(r.config)
+	uninstall.Timeout = hookTimeout
+	_, err := uninstall.Run(r.name)
+	return r.wrap(err)
+}

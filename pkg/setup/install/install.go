@@ -1,0 +1,99 @@
+// Package install installs or upgrades a hub from the embedded charts.
+package install
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"helm.sh/helm/v3/pkg/chart"
+	"helm.sh/helm/v3/pkg/chartutil"
+	"helm.sh/helm/v3/pkg/release"
+	utilversion "k8s.io/apimachinery/pkg/util/version"
+
+	"github.com/rancher/fleet/charts"
+	"github.com/rancher/fleet/pkg/helmdeployer/helmclient"
+	"github.com/rancher/fleet/pkg/kube/userclient"
+	"github.com/rancher/fleet/pkg/version"
+)
+
+// Options configure Run.
+type Options struct {
+	Namespace string
+	// Values are merged over those of the installed release, or replace them with ResetValues.
+	Values         chartutil.Values
+	ResetValues    bool
+	AllowDowngrade bool
+	// Wait also waits for the controllers. The CRDs are always waited for.
+	Wait    bool
+	Timeout time.Duration
+	Logf    userclient.Logf
+}
+
+// Run installs or upgrades the releases fleet-crd and fleet.
+func Run(ctx context.Context, client *userclient.Client, o Options) error {
+	crds, crdChart, err := open(client, charts.CRDs, o)
+	if err != nil {
+		return err
+	}
+	hub, hubChart, err := open(client, charts.Hub, o)
+	if err != nil {
+		return err
+	}
+	ca, err := client.CA()
+	if err != nil {
+		return fmt.Errorf("reading the kubeconfig's CA: %w", err)
+	}
+	var previous chartutil.Values
+	if hub.Current != nil && !o.ResetValues {
+		previous = hub.Current.Config
+	}
+	values := hubValues(previous, o.Values, client.Config.Host, ca)
+	// Invalid values must not leave new CRDs with an old controller.
+	if err := hub.DryRun(ctx, hubChart, values); err != nil {
+		return err
+	}
+	for _, warning := range warnings(hubChart, values) {
+		o.Logf("Warning: %s", warning)
+	}
+	if err := crds.Apply(ctx, crdChart, nil, o.Logf); err != nil {
+		return err
+	}
+	if err := crds.Wait(ctx, o.Timeout, o.Logf); err != nil {
+		return err
+	}
+	if err := hub.Apply(ctx, hubChart, values, o.Logf); err != nil || !o.Wait {
+		return err
+	}
+	if err := hub.Wait(ctx, o.Timeout, o.Logf); err != nil {
+		return fmt.Errorf("%w: see `kubectl -n %s describe pods`, then run this command again", err, o.Namespace)
+	}
+	o.Logf("The hub is ready. Add a cluster with `fleet cluster add CONTEXT`.")
+	return nil
+}
+
+func open(client *userclient.Client, name string, o Options) (*helmclient.Release, *chart.Chart, error) {
+	c, err := charts.Load(name, version.Version)
+	if err != nil {
+		return nil, nil, err
+	}
+	r, err := helmclient.Open(client, o.Namespace, name)
+	if err != nil || o.AllowDowngrade {
+		return r, c, err
+	}
+	return r, c, checkDowngrade(r.Current, c)
+}
+
+// checkDowngrade stops an outdated CLI from installing older CRDs, which would drop fields from stored objects.
+func checkDowngrade(current *release.Release, c *chart.Chart) error {
+	if current == nil || current.Chart == nil || current.Chart.Metadata == nil {
+		return nil
+	}
+	have, haveErr := utilversion.ParseSemantic(current.Chart.Metadata.Version)
+	want, wantErr := utilversion.ParseSemantic(c.Metadata.Version)
+	if haveErr == nil && wantErr == nil && want.LessThan(have) {
+		return fmt.Errorf("release %s has chart version %s, but this CLI has %s: use a newer CLI, "+
+			"or pass --allow-downgrade to downgrade or to switch from upstream Fleet", current.Name, have, want)
+	}
+	return nil
+}

@@ -1,0 +1,62 @@
+package install
+
+import (
+	"fmt"
+	"strings"
+
+	"helm.sh/helm/v3/pkg/chart"
+	"helm.sh/helm/v3/pkg/chartutil"
+
+	"github.com/rancher/fleet/charts"
+	"github.com/rancher/fleet/pkg/kube/userclient"
+	"github.com/rancher/fleet/pkg/registration"
+	"github.com/rancher/fleet/pkg/userfile"
+)
+
+// hubValues uses the kubeconfig's address and CA only for a hub that has no address yet, so that an upgrade through a
+// tunnel does not redirect every agent.
+func hubValues(previous, given chartutil.Values, server string, ca []byte) chartutil.Values {
+	values := userfile.MergeValues(previous, given)
+	if text(previous, registration.KeyAPIServerURL) != "" {
+		return values
+	}
+	defaults := chartutil.Values{}
+	if text(values, registration.KeyAPIServerURL) == "" {
+		defaults[registration.KeyAPIServerURL] = server
+	}
+	// An empty CA beside a given URL selects the system roots. Both are empty in a copy of the chart's values.yaml.
+	_, hasCA := given[registration.KeyAPIServerCA]
+	if text(values, registration.KeyAPIServerCA) == "" && (!hasCA || len(defaults) > 0) {
+		defaults[registration.KeyAPIServerCA] = string(ca)
+	}
+	return userfile.MergeValues(values, defaults)
+}
+
+// warnings lists the settings that are valid but probably not intended.
+func warnings(c *chart.Chart, given chartutil.Values) []string {
+	var found []string
+	values := userfile.MergeValues(c.Values, given)
+	if server := text(values, registration.KeyAPIServerURL); userclient.IsLocalURL(server) {
+		found = append(found, fmt.Sprintf("pods in other clusters cannot reach the hub at %s; set --api-server-url.", server))
+	}
+	if text(values, registration.KeyAPIServerCA) == "" {
+		found = append(found, "apiServerCA is empty; unless the hub has a publicly trusted certificate, set --api-server-ca-file.")
+	}
+	for _, image := range []string{"image", "agentImage"} {
+		if name := text(values, image+".repository"); strings.HasPrefix(name, charts.UpstreamRegistry+"/") {
+			found = append(found, fmt.Sprintf("%s is upstream Fleet's image name; set --registry, or load your build onto every node.", name))
+		}
+		if tag := text(values, image+".tag"); tag != c.AppVersion() {
+			found = append(found, fmt.Sprintf("the value %s.tag pins the image to %s, but the chart is for %s.", image, tag, c.AppVersion()))
+		}
+	}
+	return found
+}
+
+func text(values chartutil.Values, path string) string {
+	value, err := values.PathValue(path)
+	if err != nil || value == nil {
+		return ""
+	}
+	return fmt.Sprint(value)
+}

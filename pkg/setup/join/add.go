@@ -1,0 +1,189 @@
+package join
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"helm.sh/helm/v3/pkg/chartutil"
+	authorizationv1 "k8s.io/api/authorization/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/types"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/kube/userclient"
+	"github.com/rancher/fleet/pkg/preflight"
+	"github.com/rancher/fleet/pkg/registration"
+)
+
+// AddOptions configure Add.
+type AddOptions struct {
+	// Labels are added to the Cluster.
+	Labels map[string]string
+	// Server is the cluster's address as seen from the hub, if it differs from the context's.
+	Server string
+	// AgentInitiated installs the agent chart, with AgentValues, instead of giving the hub a kubeconfig.
+	AgentInitiated bool
+	AgentValues    chartutil.Values
+	// SkipPreflight skips the connection checks. Ownership and permissions are always checked.
+	SkipPreflight bool
+}
+
+// Add registers a cluster and waits until its agent is connected.
+func Add(ctx context.Context, t Target, o AddOptions) error {
+	op, err := observeHub(ctx, t)
+	if err != nil {
+		return err
+	}
+	op.customHubURL, _ = o.AgentValues[registration.KeyAPIServerURL].(string)
+	if err := op.observeDownstream(ctx); err != nil {
+		return err
+	}
+	if err := op.checkAdd(o); err != nil {
+		return err
+	}
+	if err := op.checkAdmin(ctx); err != nil {
+		return err
+	}
+	if err := ensureNamespace(ctx, op.Hub, op.Workspace); err != nil {
+		return err
+	}
+	register := op.addByKubeconfig
+	if o.AgentInitiated {
+		register = op.addByToken
+	}
+	if err := register(ctx, o); err != nil {
+		return err
+	}
+	if err := op.wait(ctx, func(ctx context.Context) (string, error) { return op.progress(ctx, o) }); err != nil {
+		return fmt.Errorf("%w: see `fleet cluster explain %s` and the agent's log, then run this command again", err, op.key())
+	}
+	if o.AgentInitiated {
+		if err := op.deleteToken(ctx); err != nil {
+			return err
+		}
+	}
+	op.Logf("Cluster %s is registered.", op.key())
+	return nil
+}
+
+func (op *operation) checkAdd(o AddOptions) error {
+	switch c := op.cluster; {
+	case op.config.APIServerURL == "" && op.customHubURL == "":
+		return errors.New("the hub has no apiServerURL for agents to connect to: set it with `fleet install --api-server-url URL`")
+	case !o.AgentInitiated && op.downstream.Config.Insecure:
+		return fmt.Errorf("context %s skips TLS verification, which the hub does not allow: set its certificate-authority, or use --agent-initiated", op.Context)
+	case c == nil:
+		return nil
+	case c.DeletionTimestamp != nil:
+		return fmt.Errorf("cluster %s is being deleted: try again when it is gone", op.key())
+	case c.Spec.Revoked:
+		return fmt.Errorf("cluster %s is revoked: run `fleet cluster readmit %[1]s` first", op.key())
+	case recordedUID(c) == "" && op.agent.cluster == "":
+		return fmt.Errorf("cluster %s already exists and may be a different cluster: choose another --name, or remove it first", op.key())
+	case o.AgentInitiated && c.Spec.KubeConfigSecret != "":
+		return fmt.Errorf("cluster %s was added with a kubeconfig: omit --agent-initiated, or remove it first", op.key())
+	case !o.AgentInitiated && c.Spec.KubeConfigSecret == "":
+		return fmt.Errorf("cluster %s was added with a token: pass --agent-initiated, or remove it first", op.key())
+	}
+	return nil
+}
+
+func (op *operation) checkAdmin(ctx context.Context) error {
+	review, err := op.downstream.AuthorizationV1().SelfSubjectAccessReviews().Create(ctx, &authorizationv1.SelfSubjectAccessReview{
+		Spec: authorizationv1.SelfSubjectAccessReviewSpec{ResourceAttributes: &authorizationv1.ResourceAttributes{Verb: "*", Group: "*", Resource: "*"}},
+	}, metav1.CreateOptions{})
+	if err != nil {
+		return fmt.Errorf("checking permissions in context %s: %w", op.Context, err)
+	}
+	if !review.Status.Allowed {
+		return fmt.Errorf("context %s lacks permission to manage an agent: bind its user to the ClusterRole cluster-admin", op.Context)
+	}
+	return nil
+}
+
+func ensureNamespace(ctx context.Context, client *userclient.Client, name string) error {
+	_, err := client.CoreV1().Namespaces().Get(ctx, name, metav1.GetOptions{})
+	if apierrors.IsForbidden(err) {
+		return nil // a workspace's administrator need not be able to read namespaces
+	}
+	if apierrors.IsNotFound(err) {
+		_, err = client.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}}, metav1.CreateOptions{})
+	}
+	if apierrors.IsAlreadyExists(err) {
+		return nil
+	}
+	return err
+}
+
+// preflight runs the checks of `fleet cluster check` with the credential that the hub or the agent will use.
+func (op *operation) preflight(ctx context.Context, document []byte, other *userclient.Client, o AddOptions) error {
+	if o.SkipPreflight {
+		return nil
+	}
+	report := preflight.Run(ctx, document, preflight.Options{
+		SystemNamespace: op.SystemNamespace, AgentNamespace: op.agentNamespace(), Other: other.Config, UserAgent: other.Config.UserAgent,
+	})
+	for _, check := range report.Checks {
+		ownAgent := op.agent.exists() && (check.Name == preflight.CheckAgent || check.Name == preflight.CheckClusterAgent)
+		if check.Result == preflight.Failed || check.Result == preflight.Warning && !ownAgent {
+			op.Logf("Check %s (%s): %s. %s", check.Name, check.Result, check.Found, check.Remedy)
+		}
+	}
+	if report.Failures() > 0 {
+		return errors.New("preflight checks failed: fix the problems above, or pass --skip-preflight if they only affect this machine")
+	}
+	op.Logf("Preflight checks passed.")
+	return nil
+}
+
+// progress labels the Cluster once it exists, and returns what the registration is waiting for.
+func (op *operation) progress(ctx context.Context, o AddOptions) (string, error) {
+	cluster, err := userclient.Get[fleet.Cluster](ctx, op.clusters(), op.Name)
+	if err != nil {
+		return "", err
+	}
+	if cluster == nil {
+		return "Waiting for the agent to contact the hub" + op.podProblem(ctx), nil
+	}
+	if err := op.label(ctx, cluster, o); err != nil {
+		return "", err
+	}
+	if state, reason := registration.StateOf(cluster); state != registration.StateConnected {
+		return state + ": " + reason + op.podProblem(ctx), nil
+	}
+	// The hub notices a deleted agent only after several missed heartbeats.
+	if found, err := readAgent(ctx, op.downstream, op.agentNamespace()); err != nil || !found.deployed || found.cluster == "" {
+		return "Waiting for the agent to register again", err
+	}
+	return "", nil
+}
+
+func (op *operation) clusterMeta(o AddOptions) metav1.ObjectMeta {
+	annotations := map[string]string{contextAnnotation: op.Context, uidAnnotation: op.uid}
+	if op.customHubURL != "" {
+		annotations[hubURLAnnotation] = op.customHubURL
+	}
+	return metav1.ObjectMeta{Name: op.Name, Labels: o.Labels, Annotations: annotations}
+}
+
+func (op *operation) label(ctx context.Context, cluster *fleet.Cluster, o AddOptions) error {
+	if uid := recordedUID(cluster); uid != "" && uid != op.uid {
+		return fmt.Errorf("another cluster has registered as %s", op.key())
+	}
+	want := op.clusterMeta(o)
+	contains := func(have, want labels.Set) bool { return labels.Equals(have, labels.Merge(have, want)) }
+	if contains(cluster.Labels, want.Labels) && contains(cluster.Annotations, want.Annotations) {
+		return nil
+	}
+	patch, err := json.Marshal(metav1.PartialObjectMetadata{ObjectMeta: want})
+	if err != nil {
+		return err
+	}
+	_, err = op.clusters().Patch(ctx, op.Name, types.MergePatchType, patch, metav1.PatchOptions{})
+	return err
+}

@@ -1,0 +1,189 @@
+// Package join adds a cluster to a hub, and removes it, with the user's credentials for both. Those credentials never
+// leave the client. Every step can be repeated, so an interrupted command is completed by running it again.
+package join
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/dynamic"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/config"
+	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/userclient"
+	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/registration"
+	"github.com/rancher/fleet/pkg/version"
+)
+
+const (
+	// addedForAnnotation holds WORKSPACE/NAME on the credentials that Add creates. Others are never changed or deleted.
+	addedForAnnotation = names.Prefix + "added-for"
+	// These annotations of a Cluster record its kubeconfig context and the UID of its kube-system namespace.
+	contextAnnotation = names.Prefix + "added-context"
+	uidAnnotation     = names.Prefix + "added-uid"
+	// hubURLAnnotation records an apiServerURL that the user set for this Cluster's agent only.
+	hubURLAnnotation = names.Prefix + "added-hub-url"
+)
+
+// Target identifies the Cluster to add or remove.
+type Target struct {
+	Hub                              *userclient.Client
+	SystemNamespace, Workspace, Name string
+	// Context is the kubeconfig context of the downstream cluster, and Connect opens it.
+	Context string
+	Connect func(context string) (*userclient.Client, error)
+	// Timeout limits each wait.
+	Timeout time.Duration
+	Logf    userclient.Logf
+}
+
+// DefaultName derives a Cluster name from a context name. Of an EKS ARN it uses the last part.
+func DefaultName(context string) string {
+	name := strings.ToLower(context[strings.LastIndex(context, "/")+1:])
+	return strings.Trim(regexp.MustCompile(`[^a-z0-9]+`).ReplaceAllString(name, "-"), "-")
+}
+
+// operation is the observed state of both clusters.
+type operation struct {
+	Target
+	config config.Config
+	// cluster is nil if the Cluster does not exist.
+	cluster *fleet.Cluster
+
+	downstream *userclient.Client
+	uid        string
+	agent      agent
+	// customHubURL is the apiServerURL in the user's agent values.
+	customHubURL string
+}
+
+func (t Target) key() string { return t.Workspace + "/" + t.Name }
+
+func (t Target) clusters() dynamic.ResourceInterface {
+	return t.Hub.Fleet(fleet.ClusterResourceName, t.Workspace)
+}
+
+func (t Target) wait(ctx context.Context, pending func(context.Context) (string, error)) error {
+	return userclient.Wait(ctx, t.Timeout, t.Logf, pending)
+}
+
+func observeHub(ctx context.Context, t Target) (*operation, error) {
+	stored, err := t.Hub.CoreV1().ConfigMaps(t.SystemNamespace).Get(ctx, names.ControllerConfigMap, metav1.GetOptions{})
+	if apierrors.IsNotFound(err) {
+		return nil, fmt.Errorf("no hub is installed in namespace %s of %s: select the hub with --context, or run `fleet install`", t.SystemNamespace, t.Hub.Config.Host)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("reading the hub's configuration: %w", err)
+	}
+	op := &operation{Target: t}
+	if op.config, _, err = config.Parse(stored.Data[names.ConfigKey], config.Default(version.Version)); err != nil {
+		return nil, fmt.Errorf("reading the hub's configuration: %w", err)
+	}
+	op.cluster, err = userclient.Get[fleet.Cluster](ctx, t.clusters(), t.Name)
+	return op, err
+}
+
+// observeDownstream connects to the context and verifies that the cluster and its agent are the Target's.
+func (op *operation) observeDownstream(ctx context.Context) (err error) {
+	if op.downstream, err = op.Connect(op.Context); err != nil {
+		return err
+	}
+	if op.uid, err = clusterUID(ctx, op.downstream); err != nil {
+		return fmt.Errorf("connecting to context %s: %w", op.Context, err)
+	}
+	if known := recordedUID(op.cluster); known != "" && known != op.uid {
+		return fmt.Errorf("context %s points to a different cluster than the existing Cluster %s: check the context and the name", op.Context, op.key())
+	}
+	if hub, err := clusterUID(ctx, op.Hub); err == nil && hub == op.uid {
+		return fmt.Errorf("context %s is the hub, which registers itself (chart value bootstrap.enabled): name a downstream cluster's context", op.Context)
+	}
+	if op.agent, err = readAgent(ctx, op.downstream, op.agentNamespace()); err != nil {
+		return fmt.Errorf("checking for an agent in context %s: %w", op.Context, err)
+	}
+	if owner := op.agent.otherOwner(op.Target, op.hubURLs()); owner != "" {
+		return fmt.Errorf("the agent in context %s belongs to %s: run `fleet cluster remove` for that Cluster, or uninstall the agent", op.Context, owner)
+	}
+	return nil
+}
+
+func clusterUID(ctx context.Context, client *userclient.Client) (string, error) {
+	ns, err := client.CoreV1().Namespaces().Get(ctx, metav1.NamespaceSystem, metav1.GetOptions{})
+	if err != nil {
+		return "", err
+	}
+	return string(ns.UID), nil
+}
+
+// recordedUID returns the UID of the Cluster's kube-system namespace, if the hub knows it.
+func recordedUID(cluster *fleet.Cluster) string {
+	if cluster == nil {
+		return ""
+	}
+	if pin, err := registration.PinOf(cluster.Annotations); err == nil && pin != nil && pin.ClusterUID != "" {
+		return pin.ClusterUID
+	}
+	imported, _ := registration.ImportOf(cluster.Annotations)
+	return cmp.Or(imported.ClusterUID, cluster.Annotations[uidAnnotation])
+}
+
+func (op *operation) agentNamespace() string {
+	if op.cluster == nil {
+		return op.SystemNamespace
+	}
+	return cmp.Or(op.cluster.Status.Agent.Namespace, op.cluster.Spec.AgentNamespace, op.SystemNamespace)
+}
+
+// hubURLs are the addresses at which this Cluster's agent may know the hub.
+func (op *operation) hubURLs() []string {
+	urls := []string{op.config.APIServerURL, op.Hub.Config.Host, op.customHubURL}
+	if op.cluster != nil {
+		urls = append(urls, op.cluster.Status.APIServerURL, op.cluster.Annotations[hubURLAnnotation])
+	}
+	return urls
+}
+
+func (t Target) ownedMeta(name string) metav1.ObjectMeta {
+	return metav1.ObjectMeta{Name: name, Annotations: map[string]string{addedForAnnotation: t.key()}}
+}
+
+func (t Target) owns(obj metav1.Object) bool {
+	return obj.GetAnnotations()[addedForAnnotation] == t.key()
+}
+
+type objectClient[T metav1.Object] interface {
+	Get(context.Context, string, metav1.GetOptions) (T, error)
+	Create(context.Context, T, metav1.CreateOptions) (T, error)
+}
+
+// ensureOwned creates an object, or returns the one that an earlier run created.
+func ensureOwned[T metav1.Object](ctx context.Context, t Target, client objectClient[T], kind string, want T) (T, error) {
+	have, err := client.Get(ctx, want.GetName(), metav1.GetOptions{})
+	if apierrors.IsNotFound(err) {
+		return client.Create(ctx, want, metav1.CreateOptions{})
+	}
+	if err == nil && !t.owns(have) {
+		err = fmt.Errorf("%s %s already exists and was not created for Cluster %s: delete it if it is unused", kind, want.GetName(), t.key())
+	}
+	return have, err
+}
+
+// deleteOwned deletes an object if Add created it.
+func (t Target) deleteOwned(ctx context.Context, resource dynamic.ResourceInterface, name string) error {
+	obj, err := userclient.Get[metav1.PartialObjectMetadata](ctx, resource, name)
+	if err != nil || obj == nil || !t.owns(obj) {
+		return err
+	}
+	if err := kube.Deleted(resource.Delete(ctx, name, *kube.ByUID(obj.UID))); err != nil {
+		return err
+	}
+	t.Logf("Deleted %s %s.", obj.Kind, name)
+	return nil
+}

@@ -1,0 +1,150 @@
+package join
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	corev1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
+	"github.com/rancher/fleet/pkg/kube/userclient"
+	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/registration"
+)
+
+// The hub's ServiceAccount in the downstream cluster. Its token comes from a Secret, because managed clusters limit
+// requested tokens to a day or two and the hub does not renew kubeconfigs.
+const (
+	hubAccount     = "fleet-hub"
+	hubTokenSecret = "fleet-hub-token"
+)
+
+func (t Target) hubBinding() string       { return t.SystemNamespace + "-" + hubAccount }
+func (t Target) kubeconfigSecret() string { return t.Name + "-kubeconfig" }
+
+func (op *operation) addByKubeconfig(ctx context.Context, o AddOptions) error {
+	stored, err := kube.Optional(op.Hub.CoreV1().Secrets(op.Workspace).Get(ctx, op.kubeconfigSecret(), metav1.GetOptions{}))
+	if err != nil {
+		return err
+	}
+	if c := op.cluster; c != nil {
+		if c.Spec.KubeConfigSecret != op.kubeconfigSecret() || registration.KubeconfigSecretNamespace(c) != op.Workspace || stored != nil && !op.owns(stored) {
+			op.Logf("Cluster %s keeps its kubeconfig Secret %s, which this command did not create.", op.key(), c.Spec.KubeConfigSecret)
+			return nil
+		}
+		// The context's address may be a tunnel, so only --server replaces the stored one.
+		o.Server = cmp.Or(o.Server, storedServer(stored))
+		return op.storeKubeconfig(ctx, o)
+	}
+	if err := op.storeKubeconfig(ctx, o); err != nil {
+		// Leave no unused administrator credential behind.
+		return errors.Join(err, op.deleteHubAccount(context.WithoutCancel(ctx)))
+	}
+	if _, err := userclient.Create(ctx, op.clusters(), fleet.NewCluster(op.Workspace, op.Name, fleet.Cluster{
+		ObjectMeta: op.clusterMeta(o), Spec: fleet.ClusterSpec{KubeConfigSecret: op.kubeconfigSecret()},
+	})); err != nil {
+		return fmt.Errorf("creating Cluster %s: %w; try again, or undo with `%s`", op.key(), err, op.removeCommand())
+	}
+	op.Logf("Created Cluster %s.", op.key())
+	return nil
+}
+
+func storedServer(secret *corev1.Secret) string {
+	if secret != nil {
+		if cfg, err := clientconfig.ParseKubeconfig(secret.Data[names.KubeconfigKey]); err == nil {
+			return cfg.Host
+		}
+	}
+	return ""
+}
+
+func (op *operation) storeKubeconfig(ctx context.Context, o AddOptions) error {
+	token, err := op.ensureHubAccount(ctx)
+	if err != nil {
+		return fmt.Errorf("context %s: %w", op.Context, err)
+	}
+	if err := op.checkToken(ctx, token, o); err != nil {
+		return err
+	}
+	server := cmp.Or(o.Server, op.downstream.Config.Host)
+	if userclient.IsLocalURL(server) {
+		op.Logf("Warning: the hub's pods cannot reach the cluster at %s; set --server, or use --agent-initiated.", server)
+	}
+	kubeconfig, err := op.downstream.InlineKubeconfig(server, "", token)
+	if err != nil {
+		return err
+	}
+	client := op.Hub.CoreV1().Secrets(op.Workspace)
+	secret, err := ensureOwned(ctx, op.Target, client, "the hub's Secret", &corev1.Secret{
+		ObjectMeta: op.ownedMeta(op.kubeconfigSecret()), Data: map[string][]byte{names.KubeconfigKey: kubeconfig},
+	})
+	if err == nil && !bytes.Equal(secret.Data[names.KubeconfigKey], kubeconfig) {
+		secret.StringData = map[string]string{names.KubeconfigKey: string(kubeconfig)}
+		_, err = client.Update(ctx, secret, metav1.UpdateOptions{})
+	}
+	if err == nil {
+		op.Logf("The hub connects to %s as ServiceAccount %s/%s (cluster-admin).", server, op.SystemNamespace, hubAccount)
+	}
+	return err
+}
+
+// checkToken uses the context's address and proxy, because the hub's route may not work from this machine.
+func (op *operation) checkToken(ctx context.Context, token string, o AddOptions) error {
+	cfg, proxy := op.downstream.Config, ""
+	if cfg.Proxy != nil {
+		if u, err := cfg.Proxy(&http.Request{}); err == nil && u != nil {
+			proxy = u.String()
+			op.Logf("Warning: the hub does not use the proxy-url of context %s.", op.Context)
+		}
+	}
+	kubeconfig, err := op.downstream.InlineKubeconfig(cfg.Host, proxy, token)
+	if err != nil {
+		return err
+	}
+	return op.preflight(ctx, kubeconfig, op.Hub, o)
+}
+
+func (op *operation) ensureHubAccount(ctx context.Context) (token string, err error) {
+	ns, core := op.SystemNamespace, op.downstream.CoreV1()
+	if err := ensureNamespace(ctx, op.downstream, ns); err != nil {
+		return "", err
+	}
+	if _, err := ensureOwned(ctx, op.Target, core.ServiceAccounts(ns), "ServiceAccount", &corev1.ServiceAccount{ObjectMeta: op.ownedMeta(hubAccount)}); err != nil {
+		return "", err
+	}
+	if _, err := ensureOwned(ctx, op.Target, op.downstream.RbacV1().ClusterRoleBindings(), "ClusterRoleBinding", &rbacv1.ClusterRoleBinding{
+		ObjectMeta: op.ownedMeta(op.hubBinding()),
+		RoleRef:    rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: "cluster-admin"},
+		Subjects:   []rbacv1.Subject{{Kind: rbacv1.ServiceAccountKind, Namespace: ns, Name: hubAccount}},
+	}); err != nil {
+		return "", err
+	}
+	want := &corev1.Secret{ObjectMeta: op.ownedMeta(hubTokenSecret), Type: corev1.SecretTypeServiceAccountToken}
+	want.Annotations[corev1.ServiceAccountNameKey] = hubAccount
+	err = op.wait(ctx, func(ctx context.Context) (string, error) {
+		secret, err := ensureOwned(ctx, op.Target, core.Secrets(ns), "Secret", want)
+		if err != nil || len(secret.Data[corev1.ServiceAccountTokenKey]) == 0 {
+			return "Waiting for the token of ServiceAccount " + ns + "/" + hubAccount, err
+		}
+		token = string(secret.Data[corev1.ServiceAccountTokenKey])
+		return "", nil
+	})
+	return token, err
+}
+
+func (op *operation) deleteHubAccount(ctx context.Context) error {
+	client := op.downstream.Dynamic
+	return errors.Join(
+		op.deleteOwned(ctx, client.Resource(clusterRoleBindings), op.hubBinding()),
+		op.deleteOwned(ctx, client.Resource(secrets).Namespace(op.SystemNamespace), hubTokenSecret),
+		op.deleteOwned(ctx, client.Resource(serviceAccounts).Namespace(op.SystemNamespace), hubAccount),
+	)
+}

@@ -1,0 +1,157 @@
+package join
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
+
+	"github.com/rancher/fleet/charts"
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/helmdeployer/helmclient"
+	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/agentobjects"
+	"github.com/rancher/fleet/pkg/kube/userclient"
+	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/registration"
+)
+
+var (
+	secrets             = corev1.SchemeGroupVersion.WithResource("secrets")
+	serviceAccounts     = corev1.SchemeGroupVersion.WithResource("serviceaccounts")
+	clusterRoleBindings = rbacv1.SchemeGroupVersion.WithResource("clusterrolebindings")
+)
+
+// Remove deletes the Cluster and the credentials that Add created, and uninstalls the agent unless hubOnly is set.
+// The Target's Context defaults to the one that Add recorded.
+func Remove(ctx context.Context, t Target, hubOnly bool) error {
+	op, err := observeHub(ctx, t)
+	if err != nil {
+		return err
+	}
+	if op.cluster != nil {
+		if registration.IsLocal(op.cluster, op.config) && op.config.BootstrapEnabled() {
+			return fmt.Errorf("cluster %s is the hub itself and would be recreated: run `fleet install --set bootstrap.enabled=false` first", op.key())
+		}
+		op.Context = cmp.Or(op.Context, op.cluster.Annotations[contextAnnotation])
+	}
+	if hubOnly || op.cluster == nil && op.Context == "" {
+		if err := op.removeFromHub(ctx); err != nil {
+			return err
+		}
+		op.Logf("The downstream cluster was not changed. To clean it up, run `%s`.", op.removeCommand())
+		return nil
+	}
+	if err := op.checkRemove(ctx); err != nil {
+		return fmt.Errorf("%w\nNothing was removed. Select the cluster with --downstream-context, or leave it unchanged with --hub-only", err)
+	}
+	// The Cluster goes first: the hub would reinstall the agent, and may need it to uninstall bundles.
+	for _, step := range []func(context.Context) error{op.removeFromHub, op.uninstallAgent, op.deleteHubAccount} {
+		if err := step(ctx); err != nil {
+			return fmt.Errorf("%w: to continue, run `%s`", err, op.removeCommand())
+		}
+	}
+	return nil
+}
+
+func (t Target) removeCommand() string {
+	return "fleet cluster remove " + t.key() + " --downstream-context CONTEXT"
+}
+
+func (op *operation) checkRemove(ctx context.Context) error {
+	if op.Context == "" {
+		return fmt.Errorf("cluster %s was not added with `fleet cluster add`, so its context is unknown", op.key())
+	}
+	if err := op.observeDownstream(ctx); err != nil {
+		return err
+	}
+	return op.checkAdmin(ctx)
+}
+
+func (op *operation) removeFromHub(ctx context.Context) error {
+	if err := op.deleteToken(ctx); err != nil {
+		return err
+	}
+	if op.cluster == nil {
+		op.Logf("Cluster %s does not exist.", op.key())
+	} else if err := op.deleteCluster(ctx); err != nil {
+		return err
+	}
+	return op.deleteOwned(ctx, op.Hub.Dynamic.Resource(secrets).Namespace(op.Workspace), op.kubeconfigSecret())
+}
+
+func (op *operation) deleteCluster(ctx context.Context) error {
+	if err := kube.Deleted(op.clusters().Delete(ctx, op.Name, *kube.ByUID(op.cluster.UID))); err != nil {
+		return err
+	}
+	err := op.wait(ctx, func(ctx context.Context) (string, error) {
+		cluster, err := userclient.Get[fleet.Cluster](ctx, op.clusters(), op.Name)
+		if err != nil || cluster == nil {
+			return "", err
+		}
+		if cluster.UID != op.cluster.UID {
+			return "", fmt.Errorf("cluster %s was recreated; delete the token or the object that creates it", op.key())
+		}
+		state, reason := registration.StateOf(cluster)
+		return state + ": " + reason, nil
+	})
+	if err != nil {
+		return err
+	}
+	op.Logf("Deleted Cluster %s.", op.key())
+	if !registration.Removes(op.cluster, op.config.ClusterOnDelete) {
+		op.Logf("Workloads that its bundles deployed stay installed.")
+	}
+	return nil
+}
+
+// uninstallAgent keeps the namespace, which may contain other objects.
+func (op *operation) uninstallAgent(ctx context.Context) error {
+	ns, core := op.agentNamespace(), op.downstream.CoreV1()
+	if err := op.stopAgent(ctx); err != nil {
+		return err
+	}
+	release, err := helmclient.Open(op.downstream, ns, charts.Agent)
+	if err != nil {
+		return err
+	}
+	if err := release.Uninstall(); err != nil {
+		return err
+	}
+	if err := agentobjects.Delete(ctx, op.downstream, ns, ctx.Err); err != nil {
+		return err
+	}
+	bundleRelease := metav1.ListOptions{LabelSelector: "owner=helm,name=" + names.HelmReleaseName(names.AgentBundle(op.Name))}
+	if err := core.Secrets(ns).DeleteCollection(ctx, metav1.DeleteOptions{}, bundleRelease); err != nil {
+		return err
+	}
+	patch := fmt.Appendf(nil, `{"metadata":{"annotations":{%q:null}}}`, names.AgentOwnerAnnotation)
+	if _, err := kube.Optional(core.Namespaces().Patch(ctx, ns, types.MergePatchType, patch, metav1.PatchOptions{})); err != nil {
+		return err
+	}
+	if op.agent.exists() {
+		op.Logf("Uninstalled the agent from context %s.", op.Context)
+	}
+	return nil
+}
+
+// stopAgent waits for the pods to exit, because a running agent recreates its Secrets.
+func (op *operation) stopAgent(ctx context.Context) error {
+	deployments := op.downstream.AppsV1().Deployments(op.agentNamespace())
+	foreground := metav1.DeleteOptions{PropagationPolicy: ptr.To(metav1.DeletePropagationForeground)}
+	return op.wait(ctx, func(ctx context.Context) (string, error) {
+		deployment, err := kube.Optional(deployments.Get(ctx, names.AgentDeployment, metav1.GetOptions{}))
+		if err != nil || deployment == nil {
+			return "", err
+		}
+		if deployment.DeletionTimestamp == nil {
+			err = kube.Deleted(deployments.Delete(ctx, deployment.Name, foreground))
+		}
+		return "Waiting for the agent's pods to stop", err
+	})
+}

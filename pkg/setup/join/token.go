@@ -1,0 +1,141 @@
+package join
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"helm.sh/helm/v3/pkg/chartutil"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/dynamic"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/yaml"
+
+	"github.com/rancher/fleet/charts"
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/config"
+	"github.com/rancher/fleet/pkg/helmdeployer/helmclient"
+	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/userclient"
+	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/registration"
+	"github.com/rancher/fleet/pkg/userfile"
+	"github.com/rancher/fleet/pkg/version"
+)
+
+const tokenTTL = time.Hour
+
+func (t Target) tokenName() string { return names.SafeConcat("cluster-add", t.Name) }
+
+func (t Target) tokens() dynamic.ResourceInterface {
+	return t.Hub.Fleet(fleet.ClusterRegistrationTokenResourceName, t.Workspace)
+}
+
+func (t Target) deleteToken(ctx context.Context) error {
+	return t.deleteOwned(ctx, t.tokens(), t.tokenName())
+}
+
+func (op *operation) addByToken(ctx context.Context, o AddOptions) error {
+	if op.cluster != nil && op.agent.deployed && op.agent.cluster != "" {
+		if len(o.AgentValues) > 0 {
+			op.Logf("Warning: the agent is already registered, so --set and --values are not applied; edit the Cluster's spec instead.")
+		}
+		return nil
+	}
+	if op.cluster == nil && (op.agent.cluster != "" || op.agent.importedAs != "") {
+		// Its Cluster was deleted, and Helm cannot adopt the objects that the hub managed.
+		if err := op.uninstallAgent(ctx); err != nil {
+			return err
+		}
+	}
+	bootstrap, err := op.newToken(ctx)
+	if err == nil {
+		values := userfile.MergeValues(agentValues(op.config, o.Labels), bootstrap)
+		err = op.installAgent(ctx, userfile.MergeValues(values, o.AgentValues), o)
+	}
+	if err != nil {
+		return errors.Join(err, op.deleteToken(context.WithoutCancel(ctx)))
+	}
+	return nil
+}
+
+// newToken returns the values of a new single-use token. An earlier run's token may be used up or about to expire.
+func (op *operation) newToken(ctx context.Context) (values chartutil.Values, err error) {
+	if err := op.deleteToken(ctx); err != nil {
+		return nil, err
+	}
+	if _, err := userclient.Create(ctx, op.tokens(), fleet.NewClusterRegistrationToken(op.Workspace, op.tokenName(), fleet.ClusterRegistrationToken{
+		ObjectMeta: op.ownedMeta(op.tokenName()),
+		Spec:       fleet.ClusterRegistrationTokenSpec{TTL: &metav1.Duration{Duration: tokenTTL}, MaxUses: ptr.To[int32](1), ClusterName: op.Name},
+	})); err != nil {
+		return nil, fmt.Errorf("creating a registration token: %w", err)
+	}
+	err = op.wait(ctx, func(ctx context.Context) (status string, err error) {
+		values, status, err = op.tokenValues(ctx)
+		return status, err
+	})
+	return values, err
+}
+
+func (op *operation) tokenValues(ctx context.Context) (values chartutil.Values, pending string, err error) {
+	pending = "Waiting for the hub's controller to issue token " + op.tokenName()
+	token, err := userclient.Get[fleet.ClusterRegistrationToken](ctx, op.tokens(), op.tokenName())
+	if err != nil || token == nil {
+		return nil, pending, err
+	}
+	if !conditions.IsTrue(token.Status.Conditions, fleet.TokenConditionReady) || token.Status.SecretName == "" {
+		if ready := conditions.GetCondition(token.Status.Conditions, fleet.TokenConditionReady); ready != nil {
+			pending += ": " + ready.Message
+		}
+		return nil, pending, nil
+	}
+	secret, err := kube.Optional(op.Hub.CoreV1().Secrets(op.Workspace).Get(ctx, token.Status.SecretName, metav1.GetOptions{}))
+	if err != nil || secret == nil || !slices.ContainsFunc(secret.OwnerReferences, func(r metav1.OwnerReference) bool { return r.UID == token.UID }) {
+		return nil, pending, err
+	}
+	values, err = userfile.Values(secret.Data[registration.KeyValues])
+	return values, "", err
+}
+
+// agentValues starts the agent with the hub's image and settings, whatever the version of the CLI.
+func agentValues(hub config.Config, clusterLabels map[string]string) chartutil.Values {
+	image := map[string]any{"repository": hub.AgentImage, "tag": "latest"}
+	if colon := strings.LastIndex(hub.AgentImage, ":"); colon > strings.LastIndex(hub.AgentImage, "/") {
+		image["repository"], image["tag"] = hub.AgentImage[:colon], hub.AgentImage[colon+1:]
+	}
+	if hub.AgentImagePullPolicy != "" {
+		image["imagePullPolicy"] = hub.AgentImagePullPolicy
+	}
+	labels := map[string]any{}
+	for key, value := range registration.SanitizeLabels(clusterLabels) {
+		labels[key] = value
+	}
+	return chartutil.Values{
+		"image": image, "labels": labels, "agentTLSMode": hub.AgentTLSMode,
+		"agentCheckinInterval":   hub.AgentCheckinInterval.Duration.String(),
+		"agentHeartbeatInterval": hub.AgentHeartbeatInterval.Duration.String(),
+	}
+}
+
+func (op *operation) installAgent(ctx context.Context, values chartutil.Values, o AddOptions) error {
+	document, err := yaml.Marshal(values)
+	if err != nil {
+		return err
+	}
+	if err := op.preflight(ctx, document, op.downstream, o); err != nil {
+		return err
+	}
+	chart, err := charts.Load(charts.Agent, version.Version)
+	if err != nil {
+		return err
+	}
+	release, err := helmclient.Open(op.downstream, op.SystemNamespace, charts.Agent)
+	if err != nil {
+		return err
+	}
+	return release.Apply(ctx, chart, values, op.Logf)
+}

@@ -1,0 +1,82 @@
+package dump
+
+import (
+	"regexp"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/sets"
+)
+
+const redacted = "(redacted)"
+
+var (
+	// secretKeys hold Secret data, values, drift or a registration's nonce, either anywhere or as PARENT.KEY.
+	secretKeys = sets.New(".data", "helm.values", "templateValues", "agentEnvVars.value", "env.value", "clientRandom", "patch")
+	// copyAnnotation matches the annotations in which tools store a copy of the whole object.
+	copyAnnotation = regexp.MustCompile(`(last-applied[\w-]*|/applied|/original)$`)
+
+	urlCredentials = regexp.MustCompile(`(://)[^/\s"]+@`)
+	urlQuery       = regexp.MustCompile(`(://[^\s"?]+\?)[^\s"]+`)
+	// Status messages repeat the patch of a modified resource.
+	patchInMessage = regexp.MustCompile(`( modified )\{.*`)
+)
+
+// redact removes the secret values and bundle files that the options do not include. It works on untyped objects so
+// that fields of other versions of the API stay in the dump.
+func (o Options) redact(obj *unstructured.Unstructured) {
+	obj.SetManagedFields(nil)
+	o.redactField("", "", obj.Object)
+	if obj.GetKind() == "Secret" && o.Secrets != Full {
+		annotations, _, _ := unstructured.NestedFieldNoCopy(obj.Object, "metadata", "annotations")
+		keysOnly(annotations)
+	}
+}
+
+func (o Options) redactField(parent, key string, value any) any {
+	switch {
+	case parent == "annotations" && copyAnnotation.MatchString(key):
+		return redacted
+	case key == "content" && (parent == "" || parent == "resources"):
+		if o.Content == Full {
+			return value
+		}
+		return redacted
+	case secretKeys.HasAny(key, parent+"."+key):
+		if o.Secrets == Full {
+			return value
+		}
+		return keysOnly(value)
+	}
+	switch v := value.(type) {
+	case map[string]any:
+		for name, field := range v {
+			v[name] = o.redactField(key, name, field)
+		}
+	case []any:
+		for i, item := range v {
+			v[i] = o.redactField(parent, key, item)
+		}
+	case string:
+		if o.Secrets != Full {
+			return redactText(v)
+		}
+	}
+	return value
+}
+
+func keysOnly(value any) any {
+	fields, ok := value.(map[string]any)
+	if !ok {
+		return redacted
+	}
+	for name, field := range fields {
+		fields[name] = keysOnly(field)
+	}
+	return fields
+}
+
+func redactText(text string) string {
+	text = urlCredentials.ReplaceAllString(text, "${1}"+redacted+"@")
+	text = urlQuery.ReplaceAllString(text, "${1}"+redacted)
+	return patchInMessage.ReplaceAllString(text, "${1}"+redacted)
+}
