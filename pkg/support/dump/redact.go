@@ -11,7 +11,7 @@ const redacted = "(redacted)"
 
 var (
 	// secretKeys hold Secret data, values, drift or a registration's nonce, either anywhere or as PARENT.KEY.
-	secretKeys = sets.New(".data", "helm.values", "templateValues", "agentEnvVars.value", "env.value", "clientRandom", "patch")
+	secretKeys = sets.New(".data", "helm.values", "templateValues", "agentEnvVars.value", "envVars.value", "clientRandom", "patch")
 	// copyAnnotation matches the annotations in which tools store a copy of the whole object.
 	copyAnnotation = regexp.MustCompile(`(last-applied[\w-]*|/applied|/original)$`)
 

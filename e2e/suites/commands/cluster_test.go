@@ -1,0 +1,116 @@
+package commands
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/rancher/fleet/e2e/node"
+	"github.com/rancher/fleet/e2e/stage"
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+)
+
+func (e *env) cluster(t *testing.T, name string) *fleet.Cluster {
+	cluster, err := stage.Get[fleet.Cluster](t.Context(), e.Hub, stage.Clusters, workspace, name)
+	require.NoError(t, err)
+	return cluster
+}
+
+func secret(t *testing.T, cluster *stage.Cluster, namespace, name string) *corev1.Secret {
+	found, err := cluster.Kube.CoreV1().Secrets(namespace).Get(t.Context(), name, metav1.GetOptions{})
+	require.NoError(t, err)
+	return found
+}
+
+func (e *env) awaitBundle(t *testing.T, name string, done func(fleet.BundleSummary) bool) {
+	stage.AwaitWithin(t, timeout, "Bundle "+name, func(ctx context.Context) (bool, string, error) {
+		bundle, err := stage.Get[fleet.Bundle](ctx, e.Hub, stage.Bundles, workspace, name)
+		if err != nil {
+			return false, err.Error(), nil
+		}
+		return done(bundle.Status.Summary), stage.Conditions(bundle.Status.Conditions), nil
+	})
+}
+
+func ready(s fleet.BundleSummary) bool { return s.Ready == 1 }
+
+// assertEdgeClean allows only the agent's namespace and what Kubernetes creates in it.
+func (e *env) assertEdgeClean(t *testing.T) {
+	snapshot, err := e.edge.Snapshot(t.Context())
+	require.NoError(t, err)
+	for _, key := range snapshot.Without(nil) {
+		if key.Name != system && key.Name != "default" && key.Name != "kube-root-ca.crt" {
+			assert.NotRegexp(t, "fleet-(system|agent|hub)", key.String())
+		}
+	}
+}
+
+func (e *env) addAgain(t *testing.T) {
+	before := secret(t, e.Hub, workspace, "edge-1-kubeconfig")
+	assert.NotContains(t, string(before.Data["value"]), e.userToken)
+	assert.Contains(t, string(before.Data["value"]), string(secret(t, e.edge, system, "fleet-hub-token").Data["token"]))
+
+	e.run(t, "fleet cluster add edge-1 -l tier=1")
+	assert.Subset(t, e.cluster(t, "edge-1").Labels, map[string]string{"env": "prod", "tier": "1"})
+
+	e.fails(t, "fleet cluster add edge-1 --name other", "belongs to Cluster fleet-default/edge-1")
+	e.fails(t, "fleet cluster add edge-1 --agent-initiated", "was added with a kubeconfig")
+	e.fails(t, "fleet cluster add hub", "is the hub")
+	e.fails(t, "fleet cluster add edge-2", "available: edge-1, hub")
+	e.fails(t, "fleet cluster remove edge-1 --downstream-context hub", "a different cluster")
+	e.fails(t, "fleet cluster remove typo --downstream-context edge-1", "Nothing was removed")
+	e.fails(t, "fleet cluster remove fleet-local/local", "bootstrap.enabled=false")
+	assert.Equal(t, before, secret(t, e.Hub, workspace, "edge-1-kubeconfig"))
+
+	require.NoError(t, e.edge.Kube.CoreV1().Secrets(system).Delete(t.Context(), "fleet-hub-token", metav1.DeleteOptions{}))
+	e.run(t, "fleet cluster add edge-1")
+	assert.NotEqual(t, before.Data, secret(t, e.Hub, workspace, "edge-1-kubeconfig").Data, "the token is rotated")
+}
+
+func (e *env) remove(t *testing.T) {
+	e.awaitBundle(t, "fleet-agent-edge-1", ready)
+	assert.Contains(t, e.run(t, "fleet cluster remove edge-1"), "Deleted Secret edge-1-kubeconfig")
+	e.assertEdgeClean(t)
+	secret(t, e.edge, "default", "shop") // workloads stay
+	assert.Contains(t, e.run(t, "fleet cluster remove edge-1"), "does not exist")
+}
+
+func (e *env) failedAdd(t *testing.T) {
+	foreign, err := e.Hub.Kube.CoreV1().Secrets(workspace).Create(t.Context(), &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "taken-kubeconfig"}}, metav1.CreateOptions{})
+	require.NoError(t, err)
+	e.fails(t, "fleet cluster add edge-1 --name taken", "was not created for Cluster")
+	e.fails(t, "fleet cluster add viewer", "forbidden")
+	e.fails(t, "fleet cluster add insecure", "skips TLS verification")
+	e.fails(t, "fleet cluster add edge-1 --agent-initiated --set apiServerURL="+e.edge.URL, "preflight checks failed")
+	e.assertEdgeClean(t)
+	e.run(t, "fleet cluster remove taken")
+	assert.Equal(t, foreign, secret(t, e.Hub, workspace, foreign.Name))
+}
+
+func (e *env) agentInitiated(t *testing.T) {
+	const add = "fleet cluster add edge-1 --agent-initiated --name store -l env=test"
+	e.fails(t, add+" --timeout 4s --set image.tag="+node.Unpullable, "timed out")
+	e.run(t, add)
+	cluster := e.cluster(t, "store")
+	assert.True(t, stage.Connected(cluster))
+	assert.Empty(t, cluster.Spec.KubeConfigSecret)
+	assert.Equal(t, "test", cluster.Labels["env"])
+	tokens, err := stage.List[fleet.ClusterRegistrationToken](t.Context(), e.Hub, stage.Tokens, workspace)
+	require.NoError(t, err)
+	assert.Empty(t, tokens)
+
+	e.awaitBundle(t, "fleet-agent-store", ready)
+	assert.Equal(t, "Cluster fleet-default/store is registered.\n", e.run(t, add))
+
+	e.run(t, "fleet cluster remove store --hub-only")
+	secret(t, e.edge, system, "fleet-agent-identity")
+	e.run(t, add)
+	assert.NotEqual(t, cluster.UID, e.cluster(t, "store").UID)
+	e.run(t, "fleet cluster remove store --hub-only")
+	e.run(t, "fleet cluster remove store --downstream-context edge-1")
+	e.assertEdgeClean(t)
+}
