@@ -52,7 +52,8 @@ func (e *env) assertEdgeClean(t *testing.T) {
 func (e *env) addAgain(t *testing.T) {
 	before := secret(t, e.Hub, workspace, "edge-1-kubeconfig")
 	assert.NotContains(t, string(before.Data["value"]), e.userToken)
-	assert.Contains(t, string(before.Data["value"]), string(secret(t, e.edge, system, "fleet-hub-token").Data["token"]))
+	token := secret(t, e.edge, system, "fleet-hub-token")
+	assert.Contains(t, string(before.Data["value"]), string(token.Data["token"]))
 
 	e.run(t, "fleet cluster add edge-1 -l tier=1")
 	assert.Subset(t, e.cluster(t, "edge-1").Labels, map[string]string{"env": "prod", "tier": "1"})
@@ -69,6 +70,7 @@ func (e *env) addAgain(t *testing.T) {
 	require.NoError(t, e.edge.Kube.CoreV1().Secrets(system).Delete(t.Context(), "fleet-hub-token", metav1.DeleteOptions{}))
 	e.run(t, "fleet cluster add edge-1")
 	assert.NotEqual(t, before.Data, secret(t, e.Hub, workspace, "edge-1-kubeconfig").Data, "the token is rotated")
+	assert.NotEqual(t, token.Annotations[corev1.ServiceAccountUIDKey], secret(t, e.edge, system, token.Name).Annotations[corev1.ServiceAccountUIDKey])
 }
 
 func (e *env) remove(t *testing.T) {

@@ -68,7 +68,7 @@ func (e *env) installAgain(t *testing.T) {
 	require.NoError(t, os.Symlink(helm, filepath.Join(e.home, "bin", "helm")))
 
 	e.run(t, "fleet install")
-	assert.Regexp(t, `fleet\s+\S+\s+1\s.*deployed.*\nfleet-crd\s+\S+\s+1\s.*deployed`, e.run(t, "helm list -n "+system), "a rerun adds no revision")
+	assert.Regexp(t, `fleet\s+\S+\s+1\s.*deployed.*\nfleet-crd\s+\S+\s+1\s.*deployed`, e.run(t, "helm list --filter '^fleet(-crd)?$' -n "+system), "a rerun adds no revision")
 
 	e.run(t, `helm upgrade fleet "$CHARTS/fleet" --reuse-values --set metrics.enabled=false -n `+system+" >/dev/null")
 	e.fails(t, "fleet install --timeout 2s --set image.tag="+node.Unpullable, "timed out after 2s")

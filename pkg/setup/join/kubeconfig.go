@@ -10,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
@@ -112,12 +113,19 @@ func (op *operation) checkToken(ctx context.Context, token string, o AddOptions)
 	return op.preflight(ctx, kubeconfig, op.Hub, o)
 }
 
-func (op *operation) ensureHubAccount(ctx context.Context) (token string, err error) {
+func (op *operation) ensureHubAccount(ctx context.Context) (string, error) {
 	ns, core := op.SystemNamespace, op.downstream.CoreV1()
 	if err := ensureNamespace(ctx, op.downstream, ns); err != nil {
 		return "", err
 	}
-	if _, err := ensureOwned(ctx, op.Target, core.ServiceAccounts(ns), "ServiceAccount", &corev1.ServiceAccount{ObjectMeta: op.ownedMeta(hubAccount)}); err != nil {
+	if _, err := core.Secrets(ns).Get(ctx, hubTokenSecret, metav1.GetOptions{}); apierrors.IsNotFound(err) {
+		// With an RSA signing key, a new Secret for the same ServiceAccount would get the revoked token again.
+		if err := op.deleteOwned(ctx, op.downstream.Dynamic.Resource(serviceAccounts).Namespace(ns), hubAccount); err != nil {
+			return "", err
+		}
+	}
+	account, err := ensureOwned(ctx, op.Target, core.ServiceAccounts(ns), "ServiceAccount", &corev1.ServiceAccount{ObjectMeta: op.ownedMeta(hubAccount)})
+	if err != nil {
 		return "", err
 	}
 	if _, err := ensureOwned(ctx, op.Target, op.downstream.RbacV1().ClusterRoleBindings(), "ClusterRoleBinding", &rbacv1.ClusterRoleBinding{
@@ -127,11 +135,17 @@ func (op *operation) ensureHubAccount(ctx context.Context) (token string, err er
 	}); err != nil {
 		return "", err
 	}
+	return op.hubToken(ctx, account)
+}
+
+// hubToken also waits for Kubernetes to delete the Secret of an earlier ServiceAccount with this name.
+func (op *operation) hubToken(ctx context.Context, account *corev1.ServiceAccount) (token string, err error) {
+	ns, core, uid := account.Namespace, op.downstream.CoreV1(), string(account.UID)
 	want := &corev1.Secret{ObjectMeta: op.ownedMeta(hubTokenSecret), Type: corev1.SecretTypeServiceAccountToken}
-	want.Annotations[corev1.ServiceAccountNameKey] = hubAccount
+	want.Annotations[corev1.ServiceAccountNameKey], want.Annotations[corev1.ServiceAccountUIDKey] = hubAccount, uid
 	err = op.wait(ctx, func(ctx context.Context) (string, error) {
 		secret, err := ensureOwned(ctx, op.Target, core.Secrets(ns), "Secret", want)
-		if err != nil || len(secret.Data[corev1.ServiceAccountTokenKey]) == 0 {
+		if err != nil || secret.Annotations[corev1.ServiceAccountUIDKey] != uid || len(secret.Data[corev1.ServiceAccountTokenKey]) == 0 {
 			return "Waiting for the token of ServiceAccount " + ns + "/" + hubAccount, err
 		}
 		token = string(secret.Data[corev1.ServiceAccountTokenKey])
