@@ -81,8 +81,8 @@ func aHubToComplete(t *testing.T) *testHub {
 func TestBashCompletesCommandsFlagsAndNames(t *testing.T) {
 	aHubToComplete(t)
 	for line, want := range map[string]string{
-		"fleet |":                                                   "agent apply bundle cluster completion controller deploy gitjob gitrepo help registration target token version",
-		"fleet cl|":                                                 "cluster",
+		"fleet |":                                                   "agent apply bundle bundlediff cleanup cluster completion controller deploy dump gitjob gitrepo help install registration target token version",
+		"fleet cl|":                                                 "cleanup cluster",
 		"fleet cluster e|":                                          "explain",
 		"fleet bogus |":                                             "",
 		"fleet cluster explain |":                                   "edge-1 edge-2",

@@ -71,15 +71,20 @@ func (e *env) installAgain(t *testing.T) {
 	assert.Regexp(t, `fleet\s+\S+\s+1\s.*deployed.*\nfleet-crd\s+\S+\s+1\s.*deployed`, e.run(t, "helm list --filter '^fleet(-crd)?$' -n "+system), "a rerun adds no revision")
 
 	e.run(t, `helm upgrade fleet "$CHARTS/fleet" --reuse-values --set metrics.enabled=false -n `+system+" >/dev/null")
-	e.fails(t, "fleet install --timeout 2s --set image.tag="+node.Unpullable, "timed out after 2s")
 	e.run(t, "echo 'image: {tag: dev}' | fleet install -f -")
 	values := e.run(t, "helm get values fleet -o json -n "+system)
 	assert.Contains(t, values, `"metrics":{"enabled":false}`)
 	assert.Contains(t, values, e.Hub.URL)
+}
+
+func (e *env) installRecovers(t *testing.T) {
+	stage.RequireFull(t, "it upgrades the hub three more times")
+	e.fails(t, "fleet install --timeout 2s --set image.tag="+node.Unpullable, "timed out after 2s")
+	e.run(t, "fleet install --set image.tag=dev")
 
 	configMaps := e.Hub.Kube.CoreV1().ConfigMaps(system)
 	require.NoError(t, configMaps.Delete(t.Context(), "known-hosts", metav1.DeleteOptions{}))
 	e.run(t, "fleet install")
-	_, err = configMaps.Get(t.Context(), "known-hosts", metav1.GetOptions{})
+	_, err := configMaps.Get(t.Context(), "known-hosts", metav1.GetOptions{})
 	assert.NoError(t, err, "a rerun restores deleted objects")
 }

@@ -37,6 +37,7 @@ func TestCommands(t *testing.T) {
 		{"README quick start", e.quickStart},
 		{"add again", e.addAgain},
 		{"install again and with helm", e.installAgain},
+		{"install recovers", e.installRecovers},
 		{"bundlediff", e.bundleDiff},
 		{"dump", e.dump},
 		{"cleanup", e.cleanup},
