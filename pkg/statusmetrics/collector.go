@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 )
@@ -37,7 +38,7 @@ type gauge struct {
 type collector[T any] struct {
 	kind   string
 	labels []string
-	// states, if set, adds fleet_<kind>_state with one series for each. The last label is then the object's state.
+	// states, if set, adds fleet_<kind>_state with one series for each. It needs a label named state.
 	states []string
 	list   func() []T
 	// sample returns an object's label values, and the same gauges for every object.
@@ -70,18 +71,39 @@ func (c collector[T]) Describe(out chan<- *prometheus.Desc) {
 }
 
 func (c collector[T]) Collect(out chan<- prometheus.Metric) {
+	var states []*dto.LabelPair
+	for _, state := range c.states {
+		states = append(states, &dto.LabelPair{Name: new("state"), Value: new(state)})
+	}
 	for _, object := range c.list() {
 		values, gauges := c.sample(object)
+		pairs := prometheus.MakeLabelPairs(c.state, values)
 		for i, g := range gauges {
-			out <- prometheus.MustNewConstMetric(c.gauges[i], prometheus.GaugeValue, float64(g.value), values...)
+			out <- &series{c.gauges[i], pairs, float64(g.value)}
 		}
-		last := len(values) - 1
-		for _, state := range c.states {
-			value := 0.0
-			if state == values[last] {
-				value = 1
+		at := slices.IndexFunc(pairs, func(p *dto.LabelPair) bool { return p.GetName() == "state" })
+		for _, state := range states {
+			s := &series{description: c.state, labels: slices.Clone(pairs)}
+			s.labels[at] = state
+			if state.GetValue() == pairs[at].GetValue() {
+				s.value = 1
 			}
-			out <- prometheus.MustNewConstMetric(c.state, prometheus.GaugeValue, value, append(values[:last:last], state)...)
+			out <- s
 		}
 	}
+}
+
+// series shares its label pairs with the object's other series. With prometheus.NewConstMetric, their copies would take
+// most of a scrape's memory.
+type series struct {
+	description *prometheus.Desc
+	labels      []*dto.LabelPair
+	value       float64
+}
+
+func (s *series) Desc() *prometheus.Desc { return s.description }
+
+func (s *series) Write(out *dto.Metric) error {
+	out.Label, out.Gauge = s.labels, &dto.Gauge{Value: &s.value}
+	return nil
 }

@@ -1,6 +1,7 @@
 package statusmetrics
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 
@@ -66,4 +67,18 @@ func TestRejectedBundleIsNotReady(t *testing.T) {
 	assert.Equal(t, fleet.Pending, bundleState(bundle))
 	bundle.Status.Conditions = []genericcondition.GenericCondition{{Type: "Ready", Status: "False"}}
 	assert.Equal(t, fleet.NotReady, bundleState(bundle))
+}
+
+func BenchmarkScrape20000BundleDeployments(b *testing.B) {
+	var all []*fleet.BundleDeployment
+	for i := range 20000 {
+		all = append(all, &fleet.BundleDeployment{ObjectMeta: metav1.ObjectMeta{Name: strconv.Itoa(i)}})
+	}
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(BundleDeployments(listOf(all...)))
+	b.ReportAllocs()
+	for b.Loop() {
+		_, err := registry.Gather()
+		require.NoError(b, err)
+	}
 }

@@ -126,7 +126,7 @@ func TestACopyIsNotTakenForTheValuesOfAnotherBundle(t *testing.T) {
 		require.Error(t, w.look())
 		assert.Equal(t, copied.Data, w.secrets.Live(placeOf("a"), app).Data, "the values are not laid where others take them from")
 		assert.Nil(t, w.deployment("a"))
-		assert.Contains(t, w.readyMessage(), "is a copy that the downstreamResources of a bundle name")
+		assert.Contains(t, w.readyMessage(), "was copied for downstreamResources or helmSecretName")
 	}
 }
 

@@ -60,8 +60,8 @@ func (h *handler) writeSecret(have, want *corev1.Secret) error {
 		case have == nil:
 			written, err = h.Secrets.Create(want)
 		case deployment.IsCopy(have):
-			return fmt.Errorf("Secret %s/%s is a copy that the downstreamResources of a bundle name, or its helmSecretName, and the values of this one belong there: "+
-				"give the Secret that is copied another name, or the bundle", have.Namespace, have.Name)
+			return fmt.Errorf("Secret %s/%s was copied for downstreamResources or helmSecretName, but this bundle needs that name for its Helm values: "+
+				"rename the source Secret or the bundle", have.Namespace, have.Name)
 		case have.Type != want.Type:
 			return fmt.Errorf("Secret %s/%s has type %q and does not belong to this bundle: delete it, or rename the bundle", have.Namespace, have.Name, have.Type)
 		case deployment.SameSecret(have, want):
