@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/types"
 
@@ -58,7 +59,13 @@ func At(facts Facts) Look {
 		l.Problem = errors.New(l.Content.Problem)
 	}
 	l.verdict = target.Unwanted(facts.Facts, l.Targets, l.Refusals, facts.own(), facts.Outside)
+	l.Refusals = slices.DeleteFunc(l.Refusals, l.unrelated)
 	return l
+}
+
+// unrelated reports a revoked or deleted cluster that the bundle neither targets nor is deployed to.
+func (l Look) unrelated(r target.Refusal) bool {
+	return r.Quiet && l.places[r.Key()].deployment == nil && !target.Explain(l.facts.Facts, r.Cluster).Targeted
 }
 
 // checkValues says of a bundle whose values are in a Secret that they are not there.
