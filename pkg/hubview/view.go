@@ -1,0 +1,136 @@
+package hubview
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	"github.com/rancher/fleet/pkg/overview"
+)
+
+// Query selects the content of a View.
+type Query struct {
+	// Workspace is empty for all workspaces.
+	Workspace string
+	// Required, if set, is the kind that the user must be permitted to list. Selector applies only to it.
+	Required *Kind
+	Selector string
+	// Optional kinds are reported in Snapshot.Forbidden if the user may not list them.
+	Optional []*Kind
+	// Controllers adds the liveness of the hub's controllers.
+	Controllers bool
+}
+
+// StatusQuery selects what overview.Report needs. Across all workspaces it requires Clusters, so that the caller can fall
+// back to a single workspace.
+func StatusQuery(workspace string) Query {
+	q := Query{Workspace: workspace, Optional: []*Kind{Registrations, Tokens, GitRepos, HelmOps, Bundles}, Controllers: true}
+	if workspace == metav1.NamespaceAll {
+		q.Required = Clusters
+	} else {
+		q.Optional = append(q.Optional, Clusters)
+	}
+	return q
+}
+
+// DashboardQuery adds what the grid and the registration timelines need to StatusQuery.
+func DashboardQuery(workspace string) Query {
+	q := StatusQuery(workspace)
+	q.Optional = append(q.Optional, Heartbeats, Deployments)
+	return q
+}
+
+// View is a local copy of a hub's objects.
+type View struct {
+	client  *Client
+	mirrors []mirror
+}
+
+// Load reads the objects once.
+func (c *Client) Load(ctx context.Context, q Query) (*View, error) {
+	v := &View{client: c}
+	kinds := q.Optional
+	if q.Required != nil {
+		kinds = append([]*Kind{q.Required}, kinds...)
+	}
+	for _, kind := range kinds {
+		namespace, options := kind.scope(q.Workspace)
+		if kind == q.Required {
+			options.LabelSelector = q.Selector
+		}
+		m := kind.newMirror(c.dynamic.Resource(kind.resource).Namespace(namespace), options)
+		switch err := m.list(ctx); {
+		case err == nil, kind != q.Required && apierrors.IsForbidden(err):
+			v.mirrors = append(v.mirrors, m)
+		case kind == HelmOps && apierrors.IsNotFound(err): // older hubs have no such CRD
+		default:
+			return nil, fmt.Errorf("listing %s: %w", kind, err)
+		}
+	}
+	if q.Controllers {
+		m := &controllerMirror{client: c}
+		if err := m.list(ctx); err != nil {
+			return nil, err
+		}
+		v.mirrors = append(v.mirrors, m)
+	}
+	return v, nil
+}
+
+// Follow keeps the view up to date until stop is called. It retries after errors, which Snapshot.Stale reports.
+func (v *View) Follow(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	for _, m := range v.mirrors {
+		running.Go(func() { m.follow(ctx) })
+	}
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
+// Snapshot returns the current content without contacting the hub.
+func (v *View) Snapshot() overview.Snapshot {
+	s := overview.Snapshot{Now: v.client.now(), Forbidden: map[string]error{}}
+	for _, m := range v.mirrors {
+		m.addTo(&s)
+	}
+	return s
+}
+
+// controllerMirror polls, because a Lease expires without an event. That also detects a connection that hangs.
+type controllerMirror struct {
+	client *Client
+
+	mu          sync.Mutex
+	controllers []overview.Controller
+	err         error
+}
+
+func (m *controllerMirror) list(ctx context.Context) error {
+	controllers, err := m.client.Controllers(ctx)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.err = err; err == nil {
+		m.controllers = controllers
+	}
+	return err
+}
+
+func (m *controllerMirror) follow(ctx context.Context) {
+	wait.UntilWithContext(ctx, func(ctx context.Context) { _ = m.list(ctx) }, relistInterval)
+}
+
+func (m *controllerMirror) addTo(s *overview.Snapshot) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	s.Controllers = m.controllers
+	if s.Stale == nil {
+		s.Stale = m.err
+	}
+}

@@ -1,0 +1,102 @@
+package overview
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	coordinationv1 "k8s.io/api/coordination/v1"
+	"k8s.io/apimachinery/pkg/util/duration"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/shard"
+)
+
+// States of a Controller.
+const (
+	Running = "Running"
+	Down    = "Down"
+	Unknown = "Unknown"
+)
+
+// upstreamLease is held by upstream Fleet's controller, which the CLI finds on a hub that has not switched yet.
+const upstreamLease = "fleet-controller-leader-election-shard"
+
+// Controller is the liveness of one Deployment on the hub.
+type Controller struct {
+	Name string `json:"name"`
+	// App is fleet-controller or gitjob.
+	App     string `json:"app"`
+	Shard   string `json:"shard,omitempty"`
+	State   string `json:"state"`
+	Message string `json:"message"`
+}
+
+// Warning describes a controller that is down.
+func (c Controller) Warning() string {
+	return fmt.Sprintf("%s is not running, so status may be out of date: %s", c.Name, c.Message)
+}
+
+// Serves reports whether a Bundle's status depends on the controller. The default shard detects offline clusters for all.
+func (c Controller) Serves(b *fleet.Bundle) bool {
+	if c.App == names.GitJob {
+		return c.Shard == shard.Ref(b) && (b.Labels[fleet.RepoLabel] != "" || b.Labels[fleet.HelmOpLabel] != "")
+	}
+	return c.Shard == "" || c.Shard == shard.Ref(b)
+}
+
+// Controllers judges the Deployments in the hub's namespace by their leader Leases. The default controller comes first and
+// is always expected. Other Leases without a Deployment are ignored, because a removed shard leaves its Lease behind.
+func Controllers(namespace string, deployments []appsv1.Deployment, leases []coordinationv1.Lease, now time.Time) []Controller {
+	list := []Controller{{Name: names.ControllerDeployment, App: names.ControllerDeployment}}
+	for _, d := range deployments {
+		labels := d.Spec.Template.Labels
+		app := labels["app"]
+		if d.Name != names.ControllerDeployment && (app == names.ControllerDeployment || app == names.GitJob) {
+			list = append(list, Controller{Name: d.Name, App: app, Shard: labels[names.Prefix+"shard-id"]})
+		}
+	}
+	for i := range list {
+		c := &list[i]
+		if c.State, c.Message = liveness(c.latestLease(leases), now); c.State == Down {
+			c.Message += fmt.Sprintf("; check Deployment %s/%s", namespace, c.Name)
+		}
+	}
+	return list
+}
+
+func (c Controller) leaseNames() []string {
+	s := shard.Shard{ID: c.Shard}
+	switch {
+	case c.App == names.GitJob:
+		return []string{s.GitJobLease()}
+	case s.IsDefault():
+		return []string{s.ControllerLease(), upstreamLease}
+	}
+	return []string{s.ControllerLease(), upstreamLease + "-" + s.ID}
+}
+
+func (c Controller) latestLease(leases []coordinationv1.Lease) (latest coordinationv1.LeaseSpec) {
+	for _, lease := range leases {
+		if slices.Contains(c.leaseNames(), lease.Name) && (latest.RenewTime == nil || latest.RenewTime.Before(lease.Spec.RenewTime)) {
+			latest = lease.Spec
+		}
+	}
+	return latest
+}
+
+func liveness(lease coordinationv1.LeaseSpec, now time.Time) (state, message string) {
+	if lease.RenewTime == nil || lease.LeaseDurationSeconds == nil {
+		return Down, "no leader has been elected"
+	}
+	age := max(now.Sub(lease.RenewTime.Time), 0)
+	switch {
+	case lease.HolderIdentity == nil || *lease.HolderIdentity == "":
+		return Down, "its leader exited " + duration.HumanDuration(age) + " ago"
+	case age > time.Duration(*lease.LeaseDurationSeconds)*time.Second:
+		return Down, "its Lease was last renewed " + duration.HumanDuration(age) + " ago"
+	}
+	return Running, "leader " + *lease.HolderIdentity
+}

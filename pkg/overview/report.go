@@ -1,0 +1,163 @@
+package overview
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/explain"
+	"github.com/rancher/fleet/pkg/explain/delivery"
+	"github.com/rancher/fleet/pkg/registration"
+)
+
+// UpToDate is the state of an agent that has no upgrade pending.
+const UpToDate = "UpToDate"
+
+// Report is the output of `fleet status`. Its JSON fields may be added to, but not changed.
+type Report struct {
+	Controllers []Controller `json:"controllers"`
+	Clusters    Section      `json:"clusters"`
+	Agents      Section      `json:"agents"`
+	GitRepos    Section      `json:"gitRepos"`
+	HelmOps     Section      `json:"helmOps"`
+	// Bundles leaves out agent bundles, which Agents covers.
+	Bundles          Section           `json:"bundles"`
+	PendingApprovals []explain.Request `json:"pendingApprovals"`
+	Expiries         []Expiry          `json:"expiries"`
+	// Unknown lists what the user has no permission to read.
+	Unknown []string `json:"unknown,omitempty"`
+}
+
+// Section counts the objects of one kind and lists those that are not healthy.
+type Section struct {
+	Total    int    `json:"total"`
+	Healthy  int    `json:"healthy"`
+	Problems []Item `json:"problems,omitempty"`
+	// Unknown is why the objects could not be read.
+	Unknown string `json:"unknown,omitempty"`
+}
+
+// Item is the state of one object.
+type Item struct {
+	Workspace string `json:"workspace"`
+	Name      string `json:"name"`
+	State     string `json:"state"`
+	Message   string `json:"message,omitempty"`
+}
+
+// NamedSection is a Section with the words to present it.
+type NamedSection struct {
+	Section
+	Title, HealthyWord string
+}
+
+// Sections returns the sections in display order. HelmOps appear only on hubs that have some.
+func (r Report) Sections() []NamedSection {
+	list := []NamedSection{{r.Clusters, "Clusters", "connected"}, {r.Agents, "Agents", "up to date"}, {r.GitRepos, "GitRepos", "ready"}}
+	if r.HelmOps.Total > 0 {
+		list = append(list, NamedSection{r.HelmOps, "HelmOps", "ready"})
+	}
+	return append(list, NamedSection{r.Bundles, "Bundles", "ready"})
+}
+
+// Down returns the controllers that are known not to run.
+func (r Report) Down() []Controller {
+	return slices.DeleteFunc(slices.Clone(r.Controllers), func(c Controller) bool { return c.State != Down })
+}
+
+// Breakdown counts the problems by state, such as "2 Modified, 1 NotReady".
+func (s Section) Breakdown() string {
+	counts := map[string]int{}
+	for _, p := range s.Problems {
+		counts[p.State]++
+	}
+	var parts []string
+	for _, state := range slices.Sorted(maps.Keys(counts)) {
+		parts = append(parts, fmt.Sprintf("%d %s", counts[state], state))
+	}
+	return strings.Join(parts, ", ")
+}
+
+func (s *Section) add(item Item, healthyState string) {
+	s.Total++
+	if item.State == healthyState {
+		s.Healthy++
+	} else {
+		s.Problems = append(s.Problems, item)
+	}
+}
+
+func (s *Section) addRow(r delivery.Row) {
+	s.add(Item{r.Workspace, r.Name, r.State, r.Message}, string(fleet.Ready))
+}
+
+// Report summarizes the snapshot.
+func (s Snapshot) Report() Report {
+	r := Report{Controllers: s.Controllers, PendingApprovals: s.pendingApprovals(), Expiries: s.expiries()}
+	r.Clusters, r.Agents = s.clusterSections()
+	r.GitRepos.Unknown = s.Unknown(fleet.GitRepoResourceName)
+	for _, repo := range s.GitRepos {
+		r.GitRepos.addRow(repo.Row)
+	}
+	r.HelmOps.Unknown = s.Unknown(fleet.HelmOpResourceName)
+	for _, op := range s.HelmOps {
+		r.HelmOps.addRow(op)
+	}
+	r.Bundles.Unknown = s.Unknown(fleet.BundleResourceName)
+	for _, b := range s.Bundles {
+		if b.Outdated && b.State == string(fleet.Ready) {
+			b.State = string(fleet.Pending)
+		}
+		if !b.Agent {
+			r.Bundles.addRow(b.Row)
+		}
+	}
+	for _, resource := range slices.Sorted(maps.Keys(s.Forbidden)) {
+		r.Unknown = append(r.Unknown, s.Unknown(resource))
+	}
+	return r
+}
+
+func (s Snapshot) clusterSections() (clusters, agents Section) {
+	clusters.Unknown = s.Unknown(fleet.ClusterResourceName)
+	agents.Unknown = clusters.Unknown
+	requests := explain.RequestsByCluster(s.Clusters, s.Registrations)
+	for i := range s.Clusters {
+		c := &s.Clusters[i]
+		state, waitsFor := explain.StateOf(c, requests[c.Namespace+"/"+c.Name])
+		clusters.add(Item{c.Namespace, c.Name, state, waitsFor}, registration.StateConnected)
+		if upgrade := agentUpgrade(c); upgrade.State != "" {
+			agents.add(upgrade, UpToDate)
+		}
+	}
+	return clusters, agents
+}
+
+// agentUpgrade has no state for a cluster without a registered agent. The condition is absent until the first upgrade.
+func agentUpgrade(c *fleet.Cluster) Item {
+	if c.Spec.Revoked || !conditions.IsTrue(c.Status.Conditions, fleet.ClusterConditionRegistered) {
+		return Item{}
+	}
+	for _, kind := range []string{fleet.ClusterConditionAgentUpgraded, fleet.ClusterConditionReconciled} {
+		if condition := conditions.GetCondition(c.Status.Conditions, kind); condition != nil && condition.Status != corev1.ConditionTrue {
+			return Item{c.Namespace, c.Name, cmp.Or(condition.Reason, Unknown), condition.Message}
+		}
+	}
+	return Item{Workspace: c.Namespace, Name: c.Name, State: UpToDate}
+}
+
+func (s Snapshot) pendingApprovals() []explain.Request {
+	pending := []explain.Request{}
+	for _, r := range explain.Requests(s.Registrations, s.Clusters, s.Tokens) {
+		if r.Pending && explain.WaitsForPerson(r.Reason) {
+			pending = append(pending, r)
+		}
+	}
+	return pending
+}

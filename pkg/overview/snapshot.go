@@ -1,0 +1,84 @@
+// Package overview summarizes the health of a hub for `fleet status` and `fleet dashboard`. It is pure: package hubview
+// reads its input.
+package overview
+
+import (
+	"cmp"
+	"time"
+
+	coordinationv1 "k8s.io/api/coordination/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/explain/delivery"
+	"github.com/rancher/fleet/pkg/shard"
+	"github.com/rancher/fleet/pkg/summary"
+)
+
+// Snapshot holds a hub's objects, each list sorted by namespace and name. The lists are shared and must not be modified.
+type Snapshot struct {
+	Now           time.Time
+	Controllers   []Controller
+	Clusters      []fleet.Cluster
+	Registrations []fleet.ClusterRegistration
+	Tokens        []fleet.ClusterRegistrationToken
+	Heartbeats    []coordinationv1.Lease
+	GitRepos      []delivery.GitRepoRow
+	HelmOps       []delivery.Row
+	Bundles       []Bundle
+	Deployments   []Deployment
+	// Forbidden holds the API server's error for each resource that the user may not list.
+	Forbidden map[string]error
+	// Stale is why the snapshot may be out of date, or nil.
+	Stale error
+}
+
+// Unknown returns why a resource is missing from the snapshot, or an empty string.
+func (s Snapshot) Unknown(resource string) string {
+	if s.Forbidden[resource] == nil {
+		return ""
+	}
+	return "no permission to list " + resource
+}
+
+// Bundle is a Bundle without its content.
+type Bundle struct {
+	delivery.Row
+	// Agent is set for the bundle that upgrades a cluster's agent.
+	Agent bool
+	// Outdated is set if the status describes an earlier generation.
+	Outdated bool
+}
+
+// BundleOf summarizes a Bundle.
+func BundleOf(b *fleet.Bundle) Bundle {
+	return Bundle{Row: delivery.RowOf(b), Agent: shard.IsPinned(b), Outdated: b.Status.ObservedGeneration < b.Generation}
+}
+
+// Deployment is the state of one bundle on one cluster.
+type Deployment struct {
+	// Namespace is the cluster's namespace on the hub.
+	Namespace string
+	Bundle    types.NamespacedName
+	State     fleet.BundleState
+	Message   string
+}
+
+// DeploymentOf summarizes a BundleDeployment. As in the Bundle's status, the staged version counts unless it is paused.
+func DeploymentOf(bd *fleet.BundleDeployment) Deployment {
+	d := Deployment{
+		Namespace: bd.Namespace, State: summary.State(bd),
+		Bundle: types.NamespacedName{Namespace: bd.Labels[fleet.BundleNamespaceLabel], Name: bd.Name},
+	}
+	if !bd.Spec.Paused && bd.Spec.StagedDeploymentID != "" {
+		d.State = summary.StateFor(bd, bd.Spec.StagedDeploymentID)
+	}
+	if d.State != fleet.Ready {
+		d.Message = summary.Message(bd)
+		if ready := conditions.GetCondition(bd.Status.Conditions, fleet.BundleDeploymentConditionReady); ready != nil {
+			d.Message = cmp.Or(d.Message, ready.Message)
+		}
+	}
+	return d
+}
