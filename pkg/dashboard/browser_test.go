@@ -1,0 +1,159 @@
+package dashboard
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/kube/kubetest"
+)
+
+const listedClusters = "$$('tbody a').map(a => a.innerText)"
+
+func TestInBrowser(t *testing.T) {
+	b := newBrowser(t)
+	for name, test := range map[string]func(*testing.T, *browser, testHub){
+		"live updates": testLiveUpdates, "filters": testFilters, "cluster page": testClusterPage,
+		"markup stays text": testMarkupStaysText, "disconnected": testDisconnected, "1000 clusters": testLargeFleet,
+	} {
+		t.Run(name, func(t *testing.T) {
+			b.t = t
+			h := newTestHub(t)
+			test(t, b, h)
+			assert.Empty(t, h.Writes())
+			b.call("Page.navigate", `{"url":"about:blank"}`)
+		})
+	}
+}
+
+func testLiveUpdates(t *testing.T, b *browser, h testHub) {
+	b.open(h.serve(t).URL)
+	b.await("#results", "No clusters yet")
+	b.screenshot("empty")
+	h.addSampleFleet()
+	b.await("tbody", "Modified")
+	b.await("#Agents", "5 of 6 up to date")
+	b.screenshot("dashboard")
+
+	b.eval("$('#approvals summary').click(), $('tbody a').focus()")
+	h.deploy("edge-lisbon", "ingress", fleet.WaitApplied, "")
+	h.Remove("Cluster", "fleet-default", "staging-1")
+	b.await("tbody tr", "WaitApplied")
+	b.await("nav", "of 5 clusters")
+	b.await("#approvals", "fleet registration approve request-new")
+	assert.Equal(t, "edge-lisbon", b.eval("document.activeElement.innerText"), "an update keeps the focus")
+
+	b.eval("$('#pause').click()")
+	b.await("#connection", "Paused")
+	h.Remove("Cluster", "fleet-default", "prod-us-1")
+	b.eval("$('#pause').click()")
+	b.await("nav", "of 4 clusters")
+
+	defer b.resize(1280, 800)
+	b.resize(375, 1500)
+	b.screenshot("narrow")
+	assert.Equal(t, "375", b.eval("document.documentElement.scrollWidth"), "only the grid scrolls sideways")
+}
+
+func testFilters(t *testing.T, b *browser, h testHub) {
+	h.addSampleFleet()
+	b.open(h.serve(t).URL)
+	b.eval("$('select').value = 'problem', $('form').dispatchEvent(new Event('input'))")
+	b.await("nav", "of 3 clusters")
+	assert.Equal(t, "edge-oslo,prod-eu-2,prod-us-1", b.eval(listedClusters))
+	b.typeInto("labels", "env in (")
+	b.await("#results", "Invalid label selector")
+	b.typeInto("labels", "env=prod")
+	b.await("nav", "of 2 clusters")
+	b.typeInto("bundle", "Check")
+	b.await("nav", "of 1 bundles")
+	b.open(b.eval("location.href"))
+	assert.Equal(t, "prod-eu-2", b.eval(listedClusters), "the URL holds the filters")
+	b.typeInto("cluster", "nothing")
+	b.await("#results", "No clusters match")
+}
+
+func testClusterPage(t *testing.T, b *browser, h testHub) {
+	h.addSampleFleet()
+	b.open(h.serve(t).URL + "/?state=ErrApplied")
+	b.eval("$('tbody a').click()")
+	b.await(".timeline", "request-prod-eu-2")
+	b.await("#agent", "Upgrading")
+	b.await(".stack", "exceeded quota")
+	b.screenshot("cluster")
+	h.Remove("Cluster", "fleet-default", "prod-eu-2")
+	b.await("h1", "Cluster not found")
+}
+
+func testMarkupStaysText(t *testing.T, b *browser, h testHub) {
+	const markup = `"><img src=x><script>document.title='changed'</script>`
+	h.addSampleFleet()
+	url := h.serve(t).URL
+	b.open(url)
+	c := connectedCluster("staging-1")
+	c.Status.Agent.Version = markup
+	h.deploy(c.Name, "ingress", fleet.ErrApplied, markup)
+	h.put("Cluster", c)
+	b.await("tbody", `"><img src=x>`)
+	assert.Equal(t, "0", b.eval("$$('main img, main script').length"))
+	b.open(url + "/clusters/fleet-default/staging-1")
+	b.await(".entries", markup)
+	assert.Equal(t, "0", b.eval("$$('main img, main script').length"))
+}
+
+func testDisconnected(t *testing.T, b *browser, h testHub) {
+	h.addSampleFleet()
+	server := h.serve(t)
+	b.open(server.URL)
+	h.Intercept(func(w http.ResponseWriter, _ *http.Request) bool {
+		kubetest.Fail(w, http.StatusServiceUnavailable, metav1.StatusReasonServiceUnavailable, "the API server is shutting down")
+		return true
+	})
+	h.Disconnect()
+	b.await("#banners", "Cannot read the hub")
+	b.await("#connection", "Disconnected")
+	b.await("nav", "of 6 clusters")
+	b.call("Emulation.setEmulatedMedia", `{"features":[{"name":"prefers-color-scheme","value":"dark"}]}`)
+	b.screenshot("disconnected-dark")
+	b.call("Emulation.setEmulatedMedia", `{}`)
+
+	h.Remove("Cluster", "fleet-default", "staging-1")
+	h.Remove("Lease", "cattle-fleet-system", "fleet-controller-lock")
+	h.Intercept(nil)
+	b.await("#connection", "Live")
+	b.await("nav", "of 5 clusters")
+	b.await("#banners", "fleet-controller is not running")
+
+	server.Close()
+	b.await("main", "Check that fleet dashboard is still running")
+}
+
+func testLargeFleet(t *testing.T, b *browser, h testHub) {
+	var clusters []string
+	for i := range 1000 {
+		clusters = append(clusters, fmt.Sprintf("edge-%04d", i))
+		h.put("Cluster", connectedCluster(clusters[i]))
+	}
+	for i := range 21 {
+		h.addBundle(fmt.Sprintf("app-%02d", i), fleet.Ready, clusters...)
+	}
+	url := h.serve(t).URL
+	b.open(url)
+	assert.Equal(t, "1000", b.eval("$$('td.cell').length"), "50 clusters by 20 bundles")
+	b.eval(`$('[aria-label="Next clusters"]').click()`)
+	b.await("nav", "51–100 of 1000 clusters")
+	b.await("#connection", "Live")
+	b.screenshot("large")
+	b.eval(`$('[aria-label="Next bundles"]').click()`)
+	b.await("thead", "app-20")
+	b.await("tbody", "edge-0050")
+
+	b.open(url + "/?state=problem")
+	h.deploy("edge-0987", "app-07", fleet.ErrApplied, "failed")
+	b.await("tbody", "ErrApplied")
+	assert.Equal(t, "edge-0987", b.eval(listedClusters))
+}

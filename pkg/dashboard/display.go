@@ -1,0 +1,62 @@
+package dashboard
+
+import (
+	"cmp"
+	"html/template"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/duration"
+
+	"github.com/rancher/fleet/pkg/explain"
+	"github.com/rancher/fleet/pkg/safetext"
+)
+
+const maxMessageLength = 1000
+
+var templateFuncs = template.FuncMap{
+	"tone":      tone,
+	"relative":  relative,
+	"stepTitle": func(step string) string { return cmp.Or(stepTitles[step], step) },
+	"stepState": func(state explain.State) string { return cmp.Or(stepStates[state], "Unknown") },
+	"message": func(text string) string {
+		return safetext.ForTerminal(strings.Join(strings.Fields(text), " "), maxMessageLength)
+	},
+}
+
+var stepTitles = map[string]string{
+	explain.StepPlace:      "Namespace on the hub",
+	explain.StepToken:      "Registration token",
+	explain.StepAgent:      "Agent installation",
+	explain.StepRequest:    "Registration request",
+	explain.StepGrant:      "Access grant",
+	explain.StepCredential: "Credential",
+	explain.StepHeartbeat:  "First heartbeat",
+	explain.StepAfter:      "Current health",
+}
+
+var stepStates = map[explain.State]string{
+	explain.Done: "Done", explain.Waits: "Waiting", explain.Failed: "Failed", explain.Ahead: "Not started", explain.Off: "Disabled",
+}
+
+// tone returns the CSS class that gives a state its color and symbol. Other states are the reasons of failed conditions.
+func tone(state string) string {
+	switch state {
+	case "Ready", "Connected", "Running", "UpToDate", "Done":
+		return "good"
+	case "Pending", "New", "WaitApplied", "Registering", "Syncing", "Waiting", "Upgrading":
+		return "busy"
+	case "NotReady", "Modified", "OutOfSync", explain.ReasonWaitingForApproval:
+		return "warn"
+	case "Revoked", "Leaving", "Deleting", "Unknown", "Not started", "Disabled":
+		return "idle"
+	}
+	return "bad"
+}
+
+func relative(at, now time.Time) string {
+	if at.After(now) {
+		return "in " + duration.HumanDuration(at.Sub(now))
+	}
+	return duration.HumanDuration(now.Sub(at)) + " ago"
+}

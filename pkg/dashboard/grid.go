@@ -1,0 +1,79 @@
+package dashboard
+
+import (
+	"maps"
+	"net/url"
+	"slices"
+	"strconv"
+
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/rancher/fleet/pkg/overview"
+)
+
+// Pagination keeps the size of a page independent of the size of the fleet.
+const (
+	rowsPerPage    = 50
+	columnsPerPage = 20
+)
+
+// grid is one page of the cluster-by-bundle table.
+type grid struct {
+	Query         url.Values
+	SelectorError error
+	// States are the choices of the state filter.
+	States  []string
+	Rows    paged[overview.Row]
+	Columns paged[overview.Bundle]
+}
+
+type paged[T any] struct {
+	Items              []T
+	Noun               string
+	First, Last, Total int
+	// Previous and Next are URLs, empty on the first and last page.
+	Previous, Next string
+}
+
+func newGrid(s overview.Snapshot, query url.Values) *grid {
+	g := &grid{Query: query, States: statesIn(s, query.Get("state"))}
+	filter := overview.Filter{Cluster: query.Get("cluster"), Bundle: query.Get("bundle"), State: query.Get("state")}
+	if filter.Labels, g.SelectorError = labels.Parse(query.Get("labels")); g.SelectorError != nil {
+		return g
+	}
+	rows, columns := s.Grid(filter)
+	g.Rows, g.Columns = paginate(rows, rowsPerPage, "clusters", query), paginate(columns, columnsPerPage, "bundles", query)
+	return g
+}
+
+// statesIn lists the states that occur, and the selected one even if it no longer does.
+func statesIn(s overview.Snapshot, selected string) []string {
+	states := map[string]bool{selected: true}
+	rows, _ := s.Grid(overview.Filter{})
+	for _, row := range rows {
+		states[row.State], states[row.Upgrade.State] = true, true
+		for _, d := range row.Deployments {
+			states[string(d.State)] = true
+		}
+	}
+	delete(states, "")
+	delete(states, overview.AnyProblem)
+	return slices.Sorted(maps.Keys(states))
+}
+
+// paginate falls back to the nearest page, because the list can shrink while a page is open.
+func paginate[T any](all []T, size int, noun string, query url.Values) paged[T] {
+	parameter, pages := noun+"-page", (len(all)+size-1)/size
+	link := func(number int) string {
+		if number < 1 || number > pages {
+			return ""
+		}
+		q := maps.Clone(query)
+		q.Set(parameter, strconv.Itoa(number))
+		return "/?" + q.Encode() + "#grid"
+	}
+	number, _ := strconv.Atoi(query.Get(parameter))
+	number = max(min(number, pages), 1)
+	from, to := (number-1)*size, min(number*size, len(all))
+	return paged[T]{Items: all[from:to], Noun: noun, First: from + 1, Last: to, Total: len(all), Previous: link(number - 1), Next: link(number + 1)}
+}
