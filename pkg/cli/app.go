@@ -84,6 +84,8 @@ func newApp(out, errOut io.Writer) *cli.App {
 			gitJobCommand(),
 			installCommand(),
 			clusterCommand(),
+			statusCommand(),
+			dashboardCommand(),
 			tokenCommand(),
 			registrationCommand(),
 			gitRepoCommand(),

@@ -110,6 +110,7 @@ func storeBundles(c *cli.Context, opts bundlereader.Options, result *bundlereade
 }
 
 func newBundleStore(c *cli.Context) (store.Store, error) {
+	warnIfNoController(c)
 	cfg, err := clientconfig.ForUser(c.String(flagKubeconfig), c.String(flagContext), "fleet/"+version.Version)
 	if err != nil {
 		return store.Store{}, err

@@ -11,6 +11,8 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/explain/delivery"
+	"github.com/rancher/fleet/pkg/hubview"
+	"github.com/rancher/fleet/pkg/overview"
 )
 
 // bundlePage is the page size for Bundles. It is small because each contains its files.
@@ -19,14 +21,14 @@ const bundlePage = 25
 func bundleCommand() *cli.Command {
 	return &cli.Command{
 		Name:        "bundle",
-		Usage:       "List bundles and explain their status",
+		Usage:       "List, explain and wait for bundles",
 		Description: "Examples:\n\n   fleet bundle list\n   fleet bundle explain app",
 		Subcommands: []*cli.Command{
 			{
 				Name:        "list",
 				Usage:       "List bundles with their state",
 				Description: "Examples:\n\n   fleet bundle list -n fleet-default",
-				Flags:       append(listFlags(), outputFlag()),
+				Flags:       rowListFlags(),
 				Action:      listBundles,
 			},
 			{
@@ -41,13 +43,21 @@ func bundleCommand() *cli.Command {
 				Flags:  append(workspaceFlags(), outputFlag()),
 				Action: explainBundle,
 			},
+			bundleWaitCommand(),
 		},
 	}
 }
 
 func listBundles(c *cli.Context) error {
-	return rowLister[fleet.Bundle, delivery.Row]{
-		kind: kindBundle, plural: "bundles", pageSize: bundlePage, rowOf: delivery.RowOf, sort: delivery.SortRows, print: printBundles,
+	return rowLister[delivery.Row]{
+		kind: hubview.Bundles, print: printBundles,
+		key: func(r delivery.Row) object { return object{r.Workspace, r.Name} },
+		rows: func(s overview.Snapshot) (rows []delivery.Row) {
+			for _, b := range s.Bundles {
+				rows = append(rows, b.Row)
+			}
+			return rows
+		},
 	}.run(c)
 }
 

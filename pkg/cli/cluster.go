@@ -12,6 +12,8 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/explain"
+	"github.com/rancher/fleet/pkg/hubview"
+	"github.com/rancher/fleet/pkg/overview"
 	"github.com/rancher/fleet/pkg/registration"
 )
 
@@ -25,7 +27,7 @@ func clusterCommand() *cli.Command {
 				Name:        "list",
 				Usage:       "List clusters with their state and last heartbeat",
 				Description: "Examples:\n\n   fleet cluster list\n   fleet cluster list -n fleet-default -o yaml",
-				Flags:       append(listFlags(), outputFlag()),
+				Flags:       rowListFlags(),
 				Action:      listClusters,
 			},
 			explainCommand(),
@@ -55,26 +57,15 @@ type clusterRow struct {
 }
 
 func listClusters(c *cli.Context) error {
-	if err := checkFlags(c); err != nil {
-		return err
-	}
-	h, err := connect(c)
-	if err != nil {
-		return err
-	}
-	var known hubState
-	namespace, err := h.listed(c, func(namespace string) (err error) {
-		known, err = readHub(c.Context, h, namespace)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	rows := clusterRows(known)
-	if len(rows) == 0 {
-		h.noteMissing(c, namespace)
-	}
-	return present(c, newItems(rows), func(out io.Writer) error { return printClusters(out, rows, namespace, time.Now()) })
+	return rowLister[clusterRow]{
+		kind: hubview.Clusters, related: []*hubview.Kind{hubview.Registrations, hubview.Heartbeats}, print: printClusters,
+		key:  func(r clusterRow) object { return object{r.Workspace, r.Name} },
+		rows: func(s overview.Snapshot) []clusterRow { return clusterRows(hubStateOf(s)) },
+		stable: func(r clusterRow) clusterRow {
+			r.LastHeartbeat = nil
+			return r
+		},
+	}.run(c)
 }
 
 func clusterRows(known hubState) []clusterRow {

@@ -58,8 +58,9 @@ func workspaceFlags() []cli.Flag {
 	)
 }
 
-// connect makes the clients. It asks the hub nothing.
+// connect creates the clients, and warns if the hub's controller is not running.
 func connect(c *cli.Context) (*hub, error) {
+	warnIfNoController(c)
 	return newHub(c.String(flagKubeconfig), c.String(flagContext))
 }
 

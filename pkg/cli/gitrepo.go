@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
@@ -14,7 +13,9 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/explain/delivery"
+	"github.com/rancher/fleet/pkg/hubview"
 	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/overview"
 )
 
 var kindGitRepo = kind{"GitRepo", fleet.GitRepoResourceName, "gitrepo"}
@@ -29,7 +30,7 @@ func gitRepoCommand() *cli.Command {
 				Name:        "list",
 				Usage:       "List GitRepos with their state and commit",
 				Description: "Examples:\n\n   fleet gitrepo list -n fleet-default",
-				Flags:       append(listFlags(), outputFlag()),
+				Flags:       rowListFlags(),
 				Action:      listGitRepos,
 			},
 			{
@@ -45,15 +46,11 @@ func gitRepoCommand() *cli.Command {
 }
 
 func listGitRepos(c *cli.Context) error {
-	return rowLister[fleet.GitRepo, delivery.GitRepoRow]{
-		kind: kindGitRepo, plural: "GitRepos", rowOf: delivery.GitRepoRowOf, sort: sortGitRepos, print: printGitRepos,
+	return rowLister[delivery.GitRepoRow]{
+		kind: hubview.GitRepos, print: printGitRepos,
+		key:  func(r delivery.GitRepoRow) object { return object{r.Workspace, r.Name} },
+		rows: func(s overview.Snapshot) []delivery.GitRepoRow { return s.GitRepos },
 	}.run(c)
-}
-
-func sortGitRepos(rows []delivery.GitRepoRow) {
-	slices.SortFunc(rows, func(a, b delivery.GitRepoRow) int {
-		return cmp.Or(cmp.Compare(a.Workspace, b.Workspace), cmp.Compare(a.Name, b.Name))
-	})
 }
 
 func printGitRepos(out io.Writer, rows []delivery.GitRepoRow, namespace string, now time.Time) error {

@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/explain"
 )
 
 func requestThat(name string, status corev1.ConditionStatus, change func(*fleet.ClusterRegistration)) fleet.ClusterRegistration {
@@ -29,7 +30,7 @@ func TestARequestThatIsNotGrantedIsShownOnItsCluster(t *testing.T) {
 		{ObjectMeta: metav1.ObjectMeta{Namespace: "ws", Name: "granted"}},
 		{ObjectMeta: metav1.ObjectMeta{Namespace: "other", Name: "named"}},
 	}
-	requests := requestsOf(clusters, []fleet.ClusterRegistration{
+	requests := explain.RequestsByCluster(clusters, []fleet.ClusterRegistration{
 		requestThat("one", corev1.ConditionFalse, func(r *fleet.ClusterRegistration) { r.Status.ClusterName = "named" }),
 		requestThat("two", corev1.ConditionFalse, func(r *fleet.ClusterRegistration) { r.Spec.ClientID = "client" }),
 		requestThat("three", corev1.ConditionTrue, func(r *fleet.ClusterRegistration) {

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -38,6 +39,9 @@ func newTestHub(t *testing.T, namespace string, kinds ...kubetest.Kind) *testHub
 	require.NoError(t, os.WriteFile(h.kubeconfig, []byte(text), 0o600))
 	t.Setenv("KUBECONFIG", h.kubeconfig)
 	h.identify("jane")
+	if len(kinds) == 0 || slices.ContainsFunc(kinds, func(k kubetest.Kind) bool { return k.Kind == "Lease" }) {
+		h.renewLease(names.DefaultSystemNamespace, names.ControllerLease, time.Now())
+	}
 	return h
 }
 

@@ -1,11 +1,9 @@
 package cli
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
@@ -15,7 +13,9 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/hubview"
 	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/overview"
 	"github.com/rancher/fleet/pkg/registration"
 )
 
@@ -30,7 +30,7 @@ func tokenCommand() *cli.Command {
 				Name:        "list",
 				Usage:       "List registration tokens with their expiry and scope",
 				Description: "Examples:\n\n   fleet token list -n fleet-default",
-				Flags:       append(listFlags(), outputFlag()),
+				Flags:       rowListFlags(),
 				Action:      listTokens,
 			},
 			tokenValuesCommand(),
@@ -140,33 +140,16 @@ func (r tokenRow) limits() string {
 }
 
 func listTokens(c *cli.Context) error {
-	if err := checkFlags(c); err != nil {
-		return err
-	}
-	h, err := connect(c)
-	if err != nil {
-		return err
-	}
-	var tokens []fleet.ClusterRegistrationToken
-	namespace, err := h.listed(c, func(namespace string) (err error) {
-		tokens, err = readAll[fleet.ClusterRegistrationToken](c.Context, h, kindToken, namespace)
-		return err
-	})
-	if err != nil {
-		return fmt.Errorf("listing registration tokens: %w", err)
-	}
-	now := time.Now()
-	rows := make([]tokenRow, 0, len(tokens))
-	for i := range tokens {
-		rows = append(rows, newTokenRow(&tokens[i], now))
-	}
-	slices.SortFunc(rows, func(a, b tokenRow) int {
-		return cmp.Or(cmp.Compare(a.Workspace, b.Workspace), cmp.Compare(a.Name, b.Name))
-	})
-	if len(rows) == 0 {
-		h.noteMissing(c, namespace)
-	}
-	return present(c, newItems(rows), func(out io.Writer) error { return printTokens(out, rows, namespace, now) })
+	return rowLister[tokenRow]{
+		kind: hubview.Tokens, print: printTokens,
+		key: func(r tokenRow) object { return object{r.Workspace, r.Name} },
+		rows: func(s overview.Snapshot) (rows []tokenRow) {
+			for i := range s.Tokens {
+				rows = append(rows, newTokenRow(&s.Tokens[i], s.Now))
+			}
+			return rows
+		},
+	}.run(c)
 }
 
 func printTokens(out io.Writer, rows []tokenRow, namespace string, now time.Time) error {

@@ -25,7 +25,11 @@ type bed struct {
 
 func newBed(t *testing.T) *bed {
 	t.Helper()
-	plane := lab.Shared(t, "hub")
+	return newBedOn(t, lab.Shared(t, "hub"))
+}
+
+func newBedOn(t *testing.T, plane *lab.ControlPlane) *bed {
+	t.Helper()
 	s, err := stage.NewForSuite(plane)
 	require.NoError(t, err)
 	s.EndWithTest(t)

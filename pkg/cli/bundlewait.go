@@ -1,0 +1,89 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+	"k8s.io/apimachinery/pkg/types"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/explain/delivery"
+	"github.com/rancher/fleet/pkg/hubview"
+)
+
+var commitPrefix = regexp.MustCompile(`^[0-9a-fA-F]{7,64}$`)
+
+func bundleWaitCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "wait",
+		Usage:     "Wait until bundles are ready on all their clusters",
+		ArgsUsage: "[NAME...]",
+		Description: "Exits with 0 once the current version is ready on every targeted cluster, and with 1 on timeout. It keeps waiting\n" +
+			"while a bundle does not exist, its controller is down or a targeted cluster is offline. After a Git push, use\n" +
+			"--commit: until the hub sees the push, the previous commit is the current version.\n\n" +
+			"Examples:\n\n" +
+			"   fleet bundle wait app --timeout 10m\n" +
+			"   fleet bundle wait -l fleet.cattle.io/repo-name=apps --commit \"$(git rev-parse HEAD)\"",
+		Flags: append(workspaceFlags(), selectorFlag(), hubNamespaceFlag(),
+			&cli.DurationFlag{Name: flagTimeout, Value: 5 * time.Minute, Usage: "how long to wait"},
+			&cli.StringFlag{Name: "commit", Usage: "commit that the bundles' GitRepo must have synced"},
+			&cli.BoolFlag{Name: "allow-no-targets", Usage: "count a bundle that targets no cluster as ready"}),
+		Action: waitForBundles,
+	}
+}
+
+func waitForBundles(c *cli.Context) error {
+	wait, err := bundleWaitFromFlags(c)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(c.Context, c.Duration(flagTimeout))
+	defer cancel()
+	ready, unchecked, err := wait.Run(ctx)
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return fmt.Errorf("timed out after %s: %w", c.Duration(flagTimeout), err)
+	} else if err != nil {
+		return notServed(err)
+	}
+	for _, check := range unchecked {
+		note(c, "Warning: not checked: %s", check)
+	}
+	for _, b := range ready {
+		_, _ = fmt.Fprintf(c.App.Writer, "Bundle %s/%s is ready on %d/%d clusters.\n", b.Namespace, b.Name, b.Status.Summary.Ready, b.Status.Summary.DesiredReady)
+	}
+	return nil
+}
+
+func bundleWaitFromFlags(c *cli.Context) (*hubview.BundleWait, error) {
+	args, err := typedNames(c, 0, math.MaxInt, "the NAME of each bundle")
+	if err := cmp.Or(err, checkSelector(c), checkTimeout(c)); err != nil {
+		return nil, err
+	}
+	if (len(args) == 0) == (strings.TrimSpace(c.String(flagSelector)) == "") {
+		return nil, usagef("%s needs either the NAME of each bundle or -l SELECTOR", c.Command.HelpName)
+	}
+	if c.IsSet("commit") && !commitPrefix.MatchString(c.String("commit")) {
+		return nil, usagef("--commit is %.80q: it must be a commit hash of at least 7 characters", c.String("commit"))
+	}
+	h, err := newHub(c.String(flagKubeconfig), c.String(flagContext))
+	if err != nil {
+		return nil, err
+	}
+	wait := &hubview.BundleWait{
+		Workspace: h.workspace(c), Selector: c.String(flagSelector), Commit: strings.ToLower(c.String("commit")), AllowNoTargets: c.Bool("allow-no-targets"),
+		Facts:    func(ctx context.Context, b *fleet.Bundle) (delivery.Facts, error) { return readBundle(ctx, h, b) },
+		Progress: func(reason string) { note(c, "Waiting: %s", reason) },
+	}
+	for _, arg := range args {
+		wait.Names = append(wait.Names, types.NamespacedName{Namespace: cmp.Or(arg.workspace, wait.Workspace), Name: arg.name})
+	}
+	wait.Client, err = newViewClient(c)
+	return wait, err
+}

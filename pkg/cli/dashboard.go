@@ -1,0 +1,46 @@
+package cli
+
+import (
+	"fmt"
+	"math"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/rancher/fleet/pkg/dashboard"
+	"github.com/rancher/fleet/pkg/hubview"
+	"github.com/rancher/fleet/pkg/kube/process"
+)
+
+func dashboardCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "dashboard",
+		Usage: "Serve a read-only web dashboard on this machine",
+		Description: "Shows each bundle on each cluster, registration timelines and agent upgrades, and updates live. It listens on\n" +
+			"127.0.0.1 and reads the hub with your kubeconfig. Every user of this machine can open it.\n\n" +
+			"Examples:\n\n   fleet dashboard\n   fleet dashboard -n fleet-default --port 9000",
+		Flags: append(listFlags(), hubNamespaceFlag(),
+			&cli.IntFlag{Name: "port", Aliases: []string{"p"}, Value: 8484, Usage: "local port; 0 picks a free one"}),
+		Action: serveDashboard,
+	}
+}
+
+func serveDashboard(c *cli.Context) error {
+	port := c.Int("port")
+	if port < 0 || port > math.MaxUint16 {
+		return usagef("--port is %d: it must be between 0 and %d", port, math.MaxUint16)
+	}
+	view, err := loadView(c, hubview.DashboardQuery)
+	if err != nil {
+		return err
+	}
+	view.hub.noteMissing(c, view.workspace)
+	warnIfNoController(c)
+	listener, err := dashboard.Listen(port)
+	if err != nil {
+		return fmt.Errorf("%w; choose another --port, or 0 for a free one", err)
+	}
+	defer view.Follow(c.Context)()
+	_, _ = fmt.Fprintf(c.App.Writer, "Dashboard: http://%s/ (press Ctrl+C to stop)\n", listener.Addr())
+	server := dashboard.Server{Hub: view.host, Workspace: view.workspace, Snapshot: view.Snapshot}
+	return process.ServeListener(c.Context, listener, server.Handler())
+}
