@@ -58,7 +58,11 @@ func printStatus(out io.Writer, r overview.Report, now time.Time) error {
 				return p.Workspace + "/" + p.Name + "\t" + p.State + "\t" + orDash(cut(p.Message, widthDetail))
 			})
 		}
-		printSection(table, fmt.Sprintf("\nPending approvals: %d", len(r.PendingApprovals)), r.PendingApprovals, statusRows, func(p explain.Request) string {
+		approvals := "unknown"
+		if r.PendingApprovals != nil {
+			approvals = fmt.Sprint(len(r.PendingApprovals))
+		}
+		printSection(table, "\nPending approvals: "+approvals, r.PendingApprovals, statusRows, func(p explain.Request) string {
 			return fmt.Sprintf("%s/%s\t%s\tcluster %s", p.Workspace, p.Name, p.Reason, cmp.Or(p.Cluster, p.NewCluster, "unknown"))
 		})
 		printSection(table, fmt.Sprintf("\nExpiring within 30 days: %d", len(r.Expiries)), r.Expiries, statusRows, func(e overview.Expiry) string {

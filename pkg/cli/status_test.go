@@ -69,10 +69,10 @@ func TestStatusSummarizesTheHub(t *testing.T) {
 	assert.Equal(t, `Controllers
   fleet-controller   Running   leader pod-1
 
-Clusters: 1/5 connected (4 Silent)
-  ws/edge-1   Silent   offline?
-  ws/edge-2   Silent   offline?
-  ws/edge-3   Silent   offline?
+Clusters: 1/5 connected (4 Offline)
+  ws/edge-1   Offline   offline?
+  ws/edge-2   Offline   offline?
+  ws/edge-3   Offline   offline?
   and 1 more; use -o yaml to see all
 
 Agents: 5/5 up to date
@@ -102,11 +102,11 @@ Expiring within 30 days: 2
 	assert.Len(t, report.Down(), 1)
 	assert.Len(t, report.Clusters.Problems, 4)
 
-	h.identify("jane", forbids("/leases", "/clusters"))
+	h.identify("jane", forbids("/leases", "/clusters", "/clusterregistrations"))
 	code, out, errOut = typed("status")
 	require.Zero(t, code, errOut)
 	assert.Contains(t, errOut, "showing fleet-default")
-	for _, want := range []string{"fleet-controller   Unknown", "Clusters: unknown", "Bundles: 0/1", "no permission to list clusters"} {
+	for _, want := range []string{"fleet-controller   Unknown", "Clusters: unknown", "approvals: unknown", "Bundles: 0/1", "no permission to list clusters"} {
 		assert.Contains(t, out, want)
 	}
 }

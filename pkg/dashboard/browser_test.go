@@ -3,6 +3,7 @@ package dashboard
 import (
 	"fmt"
 	"net/http"
+	"os"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -116,6 +117,7 @@ func testDisconnected(t *testing.T, b *browser, h testHub) {
 	h.Disconnect()
 	b.await("#banners", "Cannot read the hub")
 	b.await("#connection", "Disconnected")
+	b.await(".controllers", "Unknown")
 	b.await("nav", "of 6 clusters")
 	b.call("Emulation.setEmulatedMedia", `{"features":[{"name":"prefers-color-scheme","value":"dark"}]}`)
 	b.screenshot("disconnected-dark")
@@ -138,7 +140,12 @@ func testLargeFleet(t *testing.T, b *browser, h testHub) {
 		clusters = append(clusters, fmt.Sprintf("edge-%04d", i))
 		h.put("Cluster", connectedCluster(clusters[i]))
 	}
-	for i := range 21 {
+	h.addBundle("base", fleet.Ready, clusters...)
+	if os.Getenv("FLEET_TEST_FULL") == "" {
+		t.Log("20 of the 21 bundles target only 50 clusters; set FLEET_TEST_FULL for 21,000 BundleDeployments")
+		clusters = clusters[:50]
+	}
+	for i := range 20 {
 		h.addBundle(fmt.Sprintf("app-%02d", i), fleet.Ready, clusters...)
 	}
 	url := h.serve(t).URL
@@ -149,7 +156,7 @@ func testLargeFleet(t *testing.T, b *browser, h testHub) {
 	b.await("#connection", "Live")
 	b.screenshot("large")
 	b.eval(`$('[aria-label="Next bundles"]').click()`)
-	b.await("thead", "app-20")
+	b.await("thead", "base")
 	b.await("tbody", "edge-0050")
 
 	b.open(url + "/?state=problem")

@@ -48,7 +48,7 @@ func tone(state string) string {
 		return "busy"
 	case "NotReady", "Modified", "OutOfSync", explain.ReasonWaitingForApproval:
 		return "warn"
-	case "Revoked", "Leaving", "Deleting", "Unknown", "Not started", "Disabled":
+	case "Revoked", "Deleting", "Unknown", "Not started", "Disabled":
 		return "idle"
 	}
 	return "bad"

@@ -77,7 +77,7 @@ func (s Snapshot) Grid(f Filter) (rows []Row, columns []Bundle) {
 
 func rowOf(c *fleet.Cluster, deployments []*Deployment) Row {
 	state, message := registration.StateOf(c)
-	return Row{Item: Item{c.Namespace, c.Name, state, message}, AgentVersion: c.Status.Agent.Version, Upgrade: agentUpgrade(c), Deployments: deployments}
+	return Row{Item: newItem(c.Namespace, c.Name, state, message), AgentVersion: c.Status.Agent.Version, Upgrade: agentUpgrade(c), Deployments: deployments}
 }
 
 func (r Row) hasState(state string) bool {

@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/rancher/fleet/pkg/agentupgrade"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/explain"
@@ -27,7 +28,8 @@ type Report struct {
 	GitRepos    Section      `json:"gitRepos"`
 	HelmOps     Section      `json:"helmOps"`
 	// Bundles leaves out agent bundles, which Agents covers.
-	Bundles          Section           `json:"bundles"`
+	Bundles Section `json:"bundles"`
+	// PendingApprovals is nil if ClusterRegistrations could not be read.
 	PendingApprovals []explain.Request `json:"pendingApprovals"`
 	Expiries         []Expiry          `json:"expiries"`
 	// Unknown lists what the user has no permission to read.
@@ -49,6 +51,13 @@ type Item struct {
 	Name      string `json:"name"`
 	State     string `json:"state"`
 	Message   string `json:"message,omitempty"`
+}
+
+// stateNames has the usual Kubernetes words for states that older commands keep for compatibility.
+var stateNames = map[string]string{registration.StateSilent: "Offline", registration.StateLeaving: "Deleting", agentupgrade.TakenBack: "RolledBack"}
+
+func newItem(workspace, name, state, message string) Item {
+	return Item{workspace, name, cmp.Or(stateNames[state], state), message}
 }
 
 // NamedSection is a Section with the words to present it.
@@ -94,7 +103,7 @@ func (s *Section) add(item Item, healthyState string) {
 }
 
 func (s *Section) addRow(r delivery.Row) {
-	s.add(Item{r.Workspace, r.Name, r.State, r.Message}, string(fleet.Ready))
+	s.add(newItem(r.Workspace, r.Name, r.State, r.Message), string(fleet.Ready))
 }
 
 // Report summarizes the snapshot.
@@ -131,7 +140,7 @@ func (s Snapshot) clusterSections() (clusters, agents Section) {
 	for i := range s.Clusters {
 		c := &s.Clusters[i]
 		state, waitsFor := explain.StateOf(c, requests[c.Namespace+"/"+c.Name])
-		clusters.add(Item{c.Namespace, c.Name, state, waitsFor}, registration.StateConnected)
+		clusters.add(newItem(c.Namespace, c.Name, state, waitsFor), registration.StateConnected)
 		if upgrade := agentUpgrade(c); upgrade.State != "" {
 			agents.add(upgrade, UpToDate)
 		}
@@ -146,13 +155,16 @@ func agentUpgrade(c *fleet.Cluster) Item {
 	}
 	for _, kind := range []string{fleet.ClusterConditionAgentUpgraded, fleet.ClusterConditionReconciled} {
 		if condition := conditions.GetCondition(c.Status.Conditions, kind); condition != nil && condition.Status != corev1.ConditionTrue {
-			return Item{c.Namespace, c.Name, cmp.Or(condition.Reason, Unknown), condition.Message}
+			return newItem(c.Namespace, c.Name, cmp.Or(condition.Reason, Unknown), condition.Message)
 		}
 	}
 	return Item{Workspace: c.Namespace, Name: c.Name, State: UpToDate}
 }
 
 func (s Snapshot) pendingApprovals() []explain.Request {
+	if s.Forbidden[fleet.ClusterRegistrationResourceName] != nil {
+		return nil
+	}
 	pending := []explain.Request{}
 	for _, r := range explain.Requests(s.Registrations, s.Clusters, s.Tokens) {
 		if r.Pending && explain.WaitsForPerson(r.Reason) {
