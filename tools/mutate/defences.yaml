@@ -564,3 +564,21 @@
   suite: registration
   run: '^TestNobodyHasSecretsCopiedThatHeMayNotRead$'
   says: Should be true
+
+- name: a recovery file must be signed with the pinned hub key
+  attacks: [18]
+  file: pkg/recovery/file.go
+  find: ' || !ed25519.Verify(v.HubKey, append([]byte(protocol), e.Payload...), e.Signature)'
+  replace: ''
+
+- name: a recovery file is used only once
+  attacks: [9]
+  file: pkg/recovery/file.go
+  find: 'case !p.Issued.After(v.LastUsed):'
+  replace: 'case false:'
+
+- name: a denial does not expire while recovery could undo it
+  attacks: [10]
+  file: pkg/controllers/clusterregistration/expire.go
+  find: ' || couldRecover(in)'
+  replace: ''

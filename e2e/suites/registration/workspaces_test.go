@@ -102,7 +102,7 @@ func (b *bed) leavesTheHubsAnnotations(t *testing.T) {
 	const workspace = "binders"
 	editor := b.withRightsIn(t, workspace, "clusters").Dynamic.Resource(stage.Clusters).Namespace(workspace)
 	admin := b.Hub.Dynamic.Resource(stage.Clusters).Namespace(workspace)
-	kept := []string{names.IdentityAnnotation, names.ImportAnnotation, names.PlaceAnnotation}
+	kept := []string{names.IdentityAnnotation, names.ImportAnnotation, names.PlaceAnnotation, names.RestoredAnnotation}
 	patch := func(value any, key string) []byte {
 		raw, err := json.Marshal(map[string]any{"metadata": map[string]any{"annotations": map[string]any{key: value}}})
 		require.NoError(t, err)
