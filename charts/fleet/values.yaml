@@ -157,6 +157,10 @@ extraLabels:
 extraAnnotations:
   fleetController: {}
 
+# Selector labels by Deployment name, such as {fleet-controller: {app: fleet-controller}}. By default an existing
+# Deployment keeps its selector. Set this to switch from upstream Fleet with a tool that runs helm template.
+deploymentSelectors: {}
+
 # Extra environment variables for the controller and gitjob, in Pod format. They override the chart's.
 extraEnv: []
 

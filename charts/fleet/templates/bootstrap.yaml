@@ -29,6 +29,9 @@ subjects:
   - kind: ServiceAccount
     name: fleet-controller-bootstrap
     namespace: {{ .Release.Namespace }}
+{{- /* Upstream Fleet's controller creates this Secret itself, and Helm refuses to adopt it. */}}
+{{- $live := lookup "v1" "Secret" .Release.Namespace "fleet-controller-bootstrap-token" }}
+{{- if or (not $live) (hasKey (default dict $live.metadata.annotations) "meta.helm.sh/release-name") }}
 ---
 # Kubernetes fills in the token. There is no data here, so that an upgrade leaves it alone.
 apiVersion: v1
@@ -39,4 +42,5 @@ metadata:
   annotations:
     kubernetes.io/service-account.name: fleet-controller-bootstrap
 type: kubernetes.io/service-account-token
+{{- end }}
 {{- end }}

@@ -103,7 +103,13 @@ var ErrLeadershipLost = errors.New("leadership lost")
 // once: lasso's workers are not waited for and may be inside a handler at that moment, and a process that lost the lease
 // learns of it late. The process must therefore end right after, and what it writes must be guarded, by resourceVersion
 // or by UID, so that a write on an old view fails instead of undoing the next leader's.
+//
+// On a hub that ran upstream Fleet, run also waits for the Leases in names.UpstreamLeases.
 func Lead(ctx context.Context, clients kubernetes.Interface, e Election, run func(ctx context.Context) error) error {
+	return lead(ctx, clients, e, func(ctx context.Context) error { return withUpstreamLeases(ctx, clients, e, run) })
+}
+
+func lead(ctx context.Context, clients kubernetes.Interface, e Election, run func(ctx context.Context) error) error {
 	elected := make(chan struct{})
 	elector, err := newElector(clients, e, elected)
 	if err != nil {
