@@ -88,7 +88,7 @@
 - name: a request comes from whom it says
   attacks: [4, 17]
   file: pkg/controllers/clusterregistration/admit.go
-  find: 'if id.Requester == user {'
+  find: 'if id.Requester == user || in.upstreamAccount {'
   replace: 'if true {'
 
 - name: a request that was denied does not come back under another name

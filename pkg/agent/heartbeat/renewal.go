@@ -10,10 +10,11 @@ import (
 	"github.com/rancher/fleet/pkg/registration"
 )
 
-// lookForRenewal reads the next credential when the one in use is due. The agent may get that Secret by its name and no
-// more, so a beat is when it looks.
+// lookForRenewal reads the next credential when the one in use is due, or the hub offers one early. The agent may
+// get that Secret by its name and no more, so a beat is when it looks.
 func (b *beat) lookForRenewal(ctx context.Context) {
-	if !due(b.session, b.options.Clock.Now()) {
+	offer := b.lease.Annotations[names.CredentialOfferAnnotation]
+	if (offer == "" || offer == b.session.Digest) && !due(b.session, b.options.Clock.Now()) {
 		return
 	}
 	secret, err := b.session.Secret(ctx, b.session.DeploymentNamespace, names.RenewedCredentialSecret)

@@ -47,6 +47,7 @@ func Register(ctx context.Context, deps Deps) {
 	deps.RoleBindings.OnChange(ctx, handlerName, onChange(h.roleBinding))
 	deps.ClusterRoles.OnChange(ctx, handlerName, onChange(h.clusterRole))
 	deps.ClusterRoleBindings.OnChange(ctx, handlerName, onChange(h.clusterRoleBinding))
+	h.watchUpstreamGrants(ctx)
 	go h.rounds(ctx)
 }
 

@@ -40,7 +40,7 @@ func checkRequester(in input, cluster *fleet.Cluster) *decision {
 		return nil
 	}
 	user := names.AccountUser(in.namespaces.Registration, names.Account(in.token.Name, string(in.token.UID)))
-	if id.Requester == user {
+	if id.Requester == user || in.upstreamAccount {
 		return nil
 	}
 	d := refused(cluster, reasonRequesterMismatch, "spec.identity.requester is %.300q, but token %s belongs to %q; give the agent the token's current values", id.Requester, in.token.Name, user)

@@ -90,6 +90,8 @@ type input struct {
 	// empty while there is none.
 	token            *fleet.ClusterRegistrationToken
 	importAccountUID string
+	// upstreamAccount means that the requester is the import account that upstream Fleet created for the token.
+	upstreamAccount bool
 	// tokenOwner is the UID of the Cluster that the hub made the token for, empty for a token that a person made.
 	tokenOwner string
 	// tokenSpent says that another request was granted with the token since it was made.

@@ -168,7 +168,7 @@ func reportCredential(status *fleet.ClusterRegistrationStatus, in input, d decis
 		set(metav1.ConditionTrue, "Ready", "the credential is ready for the agent; it "+endOfRecord(record))
 	case d.pending:
 		set(metav1.ConditionFalse, reasonTokenPending, "waiting for kube-controller-manager to issue a non-expiring token (agentCredential.onShortLifetime: secret)")
-	case in.importAccountUID == "":
+	case in.importAccountUID == "" && in.request.Annotations[names.ReplacesAnnotation] == "":
 		set(metav1.ConditionFalse, reasonImportAccountGone, "the import account expired or was deleted before the agent fetched the credential; give the agent the values of a new token")
 	}
 }

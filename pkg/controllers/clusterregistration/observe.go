@@ -53,6 +53,10 @@ func (h *handler) observe(r *fleet.ClusterRegistration) (input, error) {
 	}
 	if importer != nil {
 		in.importAccountUID = string(importer.UID)
+		uid, id := importer.Annotations[names.UpstreamAccountAnnotation], r.Spec.Identity
+		if uid != "" && id != nil && id.Requester == names.AccountUser(r.Namespace, importer.Name) {
+			in.importAccountUID, in.upstreamAccount = uid, true
+		}
 	}
 	return in, nil
 }
@@ -60,6 +64,9 @@ func (h *handler) observe(r *fleet.ClusterRegistration) (input, error) {
 // tokenOf is the token that a request names. An agent of before tokens had names leaves the label out; the hub's own
 // token for the cluster with this client ID is then meant.
 func (h *handler) tokenOf(r *fleet.ClusterRegistration) (*fleet.ClusterRegistrationToken, error) {
+	if r.Annotations[names.ReplacesAnnotation] != "" {
+		return nil, nil // its credential is delivered like a renewed one
+	}
 	name := r.Labels[names.RegistrationTokenLabel]
 	if name == "" {
 		clusters, err := h.Clusters.Cache().GetByIndex(clustersByClient, clientKey(r.Namespace, r.Spec.ClientID))

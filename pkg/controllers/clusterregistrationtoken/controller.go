@@ -68,16 +68,20 @@ type handler struct {
 	ctx  context.Context
 	set  desired.Writer
 	mint minter
+	// inheritedSet is set, but does not prune upstream Fleet's import account, which the hub may not update.
+	inheritedSet desired.Writer
 }
 
 // Register starts the controller with the factories behind deps.
 func Register(ctx context.Context, deps Deps) {
 	h := &handler{Deps: deps, ctx: ctx}
-	h.set = desired.New(deps.Apply, desired.Set{
+	set := desired.Set{
 		ID:              names.SetToken,
 		Kinds:           []apply.InformerGetter{deps.Accounts, deps.Roles, deps.RoleBindings},
 		OwnerReferences: true,
-	})
+	}
+	h.set = desired.New(deps.Apply, set)
+	h.inheritedSet = desired.New(deps.Apply.WithNoDeleteGVK(deps.Accounts.GroupVersionKind()), set)
 	h.mint = func(ctx context.Context, namespace, account string, life time.Duration) (satoken.Minted, error) {
 		return satoken.Mint(ctx, deps.Clients, namespace, account, life)
 	}
@@ -98,6 +102,7 @@ func (h *handler) partKeys(token *fleet.ClusterRegistrationToken) ([]string, err
 		h.Names.Registration + "/" + names.AccountToken(account),
 		token.Namespace + "/" + names.ImportRole(account),
 		token.Namespace + "/" + names.ImportRoleBinding(account),
+		token.Namespace + "/" + account,
 		token.Namespace + "/" + token.Name,
 	}, nil
 }

@@ -45,6 +45,8 @@ type input struct {
 	// and the service-account-token Secret that a token without an end needs.
 	account         *corev1.ServiceAccount
 	values, endless *corev1.Secret
+	// upstreamAccountUID is set while upstream Fleet's import account is kept.
+	upstreamAccountUID string
 	// minted is a token that was just requested, empty where none was.
 	minted string
 }

@@ -28,12 +28,18 @@ func accountName(token *fleet.ClusterRegistrationToken) string {
 func objects(in input) []runtime.Object {
 	account := accountName(in.token)
 	managed := map[string]string{names.ManagedLabel: "true"}
+	annotations := map[string]string{names.OwnerAnnotation: ownerOf(in.token)}
+	subjects := []rbacv1.Subject{{Kind: rbacv1.ServiceAccountKind, Name: account, Namespace: in.names.Registration}}
+	if in.upstreamAccountUID != "" {
+		annotations[names.UpstreamAccountAnnotation] = in.upstreamAccountUID
+		subjects = append(subjects, upstreamSubject(in.token))
+	}
 	return []runtime.Object{
 		&corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{
 			Name:        account,
 			Namespace:   in.names.Registration,
 			Labels:      managed,
-			Annotations: map[string]string{names.OwnerAnnotation: ownerOf(in.token)},
+			Annotations: annotations,
 		}},
 		&rbacv1.Role{
 			ObjectMeta: metav1.ObjectMeta{Name: names.ImportRole(account), Namespace: in.token.Namespace, Labels: managed},
@@ -50,7 +56,7 @@ func objects(in input) []runtime.Object {
 		},
 		&rbacv1.RoleBinding{
 			ObjectMeta: metav1.ObjectMeta{Name: names.ImportRoleBinding(account), Namespace: in.token.Namespace, Labels: managed},
-			Subjects:   []rbacv1.Subject{{Kind: rbacv1.ServiceAccountKind, Name: account, Namespace: in.names.Registration}},
+			Subjects:   subjects,
 			RoleRef:    rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "Role", Name: names.ImportRole(account)},
 		},
 	}

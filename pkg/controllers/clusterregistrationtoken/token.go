@@ -114,6 +114,9 @@ func (h *handler) observe(token *fleet.ClusterRegistrationToken) (*input, error)
 	if in.values, err = kube.Optional(h.Secrets.Cache().Get(token.Namespace, token.Name)); err != nil {
 		return in, fmt.Errorf("reading Secret %s/%s: %w", token.Namespace, token.Name, err)
 	}
+	if in.upstreamAccountUID, err = h.upstreamAccountUID(token); err != nil {
+		return in, fmt.Errorf("reading ServiceAccount %s/%s: %w", token.Namespace, account, err)
+	}
 	endless := names.AccountToken(account)
 	if in.endless, err = kube.Optional(h.Secrets.Cache().Get(h.Names.Registration, endless)); err != nil {
 		return in, fmt.Errorf("reading Secret %s/%s: %w", h.Names.Registration, endless, err)
@@ -131,7 +134,11 @@ func (h *handler) apply(in *input, objs []runtime.Object) error {
 		return stepError{reasonWrite, err}
 	}
 	if len(objs) > 0 {
-		if err := h.set.Apply(h.ctx, in.token, objs...); err != nil {
+		set := h.set
+		if in.upstreamAccountUID != "" {
+			set = h.inheritedSet
+		}
+		if err := set.Apply(h.ctx, in.token, objs...); err != nil {
 			return stepError{reasonAccount, err}
 		}
 	}

@@ -126,11 +126,15 @@ func role(account *corev1.ServiceAccount, name string, listed []string) *rbacv1.
 }
 
 func binding(account *corev1.ServiceAccount, name string) *rbacv1.RoleBinding {
-	return &rbacv1.RoleBinding{
+	b := &rbacv1.RoleBinding{
 		ObjectMeta: meta(account, name),
 		RoleRef:    rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "Role", Name: name},
 		Subjects:   []rbacv1.Subject{{Kind: rbacv1.ServiceAccountKind, Namespace: account.Namespace, Name: account.Name}},
 	}
+	if token, ok := names.ParseOwnerRef(account.Annotations[names.OwnerAnnotation]); ok && account.Annotations[names.UpstreamAccountAnnotation] != "" {
+		b.Subjects = append(b.Subjects, rbacv1.Subject{Kind: rbacv1.ServiceAccountKind, Namespace: token.Namespace, Name: account.Name})
+	}
+	return b
 }
 
 // sameRole and sameBinding compare what we set, and let others add labels and annotations.

@@ -107,7 +107,7 @@ func distinct(turns []ownTurn) []string {
 // fingerprint over the connection that its credential opened. A pin that a person took off is not put back: the status
 // still shows it.
 func pinOnUse(e evidence, v verdict) *registration.Pin {
-	if _, pinned := e.cluster.Annotations[names.IdentityAnnotation]; pinned || v.contact != connected || !v.use.shown || !keyless(v.use.request) {
+	if _, pinned := e.cluster.Annotations[names.IdentityAnnotation]; pinned || v.contact != connected || !v.use.shown && !v.use.inherited() || !keyless(v.use.request) {
 		return nil
 	}
 	if e.cluster.Spec.Revoked || e.cluster.Status.Identity != nil && e.cluster.Status.Identity.KeyFingerprint != "" {

@@ -116,7 +116,7 @@ func (h *handler) onLease(key string, lease *coordinationv1.Lease) (*coordinatio
 	if e.kubeconfig, err = h.kubeconfig(cluster); err != nil {
 		return lease, err
 	}
-	e.basis = basisOf(e.kubeconfig, h.Config.Get().APIServerCA)
+	e.basis = basisOf(e.kubeconfig, h.Config.Get().APIServerCA) + lease.Annotations[names.PrepareRollbackAnnotation]
 	defer h.lookAgain(place.Namespace, e)
 	if !judge && !h.tracker.restsElsewhere(place.Namespace, e.basis) {
 		return lease, nil
@@ -250,5 +250,11 @@ func (h *handler) apply(e evidence, v verdict) error {
 	if err != nil {
 		return err
 	}
-	return h.keepCredential(e, v)
+	if err := h.keepCredential(e, v); err != nil {
+		return err
+	}
+	if err := h.rotate(e, v); err != nil {
+		return fmt.Errorf("replacing the agent's credential: %w", err)
+	}
+	return nil
 }

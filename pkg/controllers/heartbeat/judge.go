@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
@@ -15,6 +16,7 @@ import (
 // evidence is what a judgement rests on.
 type evidence struct {
 	cluster *fleet.Cluster
+	lease   *coordinationv1.Lease
 	pulse   pulse
 	grace   time.Duration
 	now     time.Time
@@ -64,6 +66,9 @@ func (e evidence) contact() contact { return e.pulse.contact(e.now, e.grace) }
 
 func judge(e evidence) verdict {
 	v := verdict{contact: e.contact(), use: useOf(e)}
+	if v.contact == unknown && e.legacy && v.use.inherited() {
+		v.contact = inheritedContact(e)
+	}
 	v.clone, v.pin = cloneOf(e, v), pinOnUse(e, v)
 	record := v.use.record
 	if record == nil {

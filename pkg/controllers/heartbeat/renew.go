@@ -28,13 +28,13 @@ func (h *handler) keepCredential(e evidence, v verdict) error {
 	case !due:
 		return nil
 	case secret == nil:
-		return h.renew(e, v)
+		return h.renew(e, v.use.request)
 	}
 	next, ok := registration.RecordOf(secret.Annotations)
 	if !ok || secret.Type != names.CredentialSecretType {
 		return fmt.Errorf("secret %s/%s has no credential metadata; delete it so that a new one is issued", secret.Namespace, secret.Name)
 	}
-	if !good(next, secret, e, v) {
+	if !good(next, secret, e, v.use.request) {
 		return h.discard(secret) // the next heartbeat has another made
 	}
 	// The hub may have ended between the two writes.
@@ -42,9 +42,9 @@ func (h *handler) keepCredential(e evidence, v verdict) error {
 }
 
 // good says whether the credential that lies ready is one that this agent can use.
-func good(record fleet.CredentialRecord, secret *corev1.Secret, e evidence, v verdict) bool {
-	uid, lives := e.accounts[v.use.request.Name]
-	return secret.Annotations[names.OwnerAnnotation] == ownerOf(v.use.request) &&
+func good(record fleet.CredentialRecord, secret *corev1.Secret, e evidence, r *fleet.ClusterRegistration) bool {
+	uid, lives := e.accounts[r.Name]
+	return secret.Annotations[names.OwnerAnnotation] == ownerOf(r) &&
 		(!lives || uid == record.AccountUID) && (record.Expires == nil || e.now.Before(record.Expires.Time))
 }
 
@@ -63,10 +63,10 @@ func (h *handler) remember(r *fleet.ClusterRegistration, record fleet.Credential
 	return err
 }
 
-func (h *handler) renew(e evidence, v verdict) error {
-	account := names.Account(v.use.request.Name, string(v.use.request.UID))
+func (h *handler) renew(e evidence, r *fleet.ClusterRegistration) error {
+	account := names.Account(r.Name, string(r.UID))
 	minted, err := satoken.Issuer{Clients: h.Clients, Secrets: h.Secrets}.Issue(h.ctx, satoken.Request{
-		Namespace: h.Names.Agents, Account: account, Owner: ownerOf(v.use.request), Now: e.now,
+		Namespace: h.Names.Agents, Account: account, Owner: ownerOf(r), Now: e.now,
 		Life: registration.Lifetime(e.cluster, h.Config.Get()), AtLeast: registration.LeastLife(e.cluster, h.Config.Get()),
 	})
 	if errors.Is(err, satoken.ErrTokenPending) {
@@ -75,17 +75,22 @@ func (h *handler) renew(e evidence, v verdict) error {
 	if err != nil {
 		return err
 	}
+	return h.deliver(e, r, minted)
+}
+
+// deliver stores a new credential where the agent can read it.
+func (h *handler) deliver(e evidence, r *fleet.ClusterRegistration, minted satoken.Minted) error {
 	record, err := registration.NewRecord(minted.Token, e.now, minted.Expires)
 	if err != nil {
 		return fmt.Errorf("parsing the token issued by the API server: %w", err)
 	}
-	secret := renewedSecret(e.cluster, v.use.request, minted.Token, record)
+	secret := renewedSecret(e.cluster, r, minted.Token, record)
 	if _, err := h.Secrets.Create(secret); err != nil && !apierrors.IsAlreadyExists(err) {
 		return fmt.Errorf("writing the renewed credential: %w", err)
 	} else if err != nil {
 		return nil // the cache has not seen it yet; the next heartbeat comes back to it
 	}
-	return h.remember(v.use.request, record)
+	return h.remember(r, record)
 }
 
 func renewedSecret(cluster *fleet.Cluster, r *fleet.ClusterRegistration, token string, record fleet.CredentialRecord) *corev1.Secret {

@@ -42,7 +42,7 @@ func report(status *fleet.ClusterStatus, e evidence, v verdict) {
 			set(fleet.ClusterConditionAgentConnected, metav1.ConditionFalse, reasonSilent, silence(e.pulse))
 		}
 	}
-	if v.use.request != nil && v.contact == connected {
+	if v.use.request != nil && v.contact == connected || v.use.inherited() && v.contact == silent {
 		set(fleet.ClusterConditionRegistered, metav1.ConditionTrue, registration.ReasonCredentialUsed, "")
 	}
 	if v.use.record == nil {
@@ -81,7 +81,7 @@ func endless(record *fleet.CredentialRecord) string {
 	if record.Type != registration.TypeSecret || record.Expires != nil {
 		return ""
 	}
-	return "the credential does not expire: the API server limits tokens to less than 30 days, " +
+	return "the credential does not expire: either `fleet migrate prepare-rollback` was run, or the API server limits tokens to less than 30 days " +
 		"and the hub cannot redeploy this agent (agentCredential.onShortLifetime: secret); set spec.revoked to revoke it"
 }
 

@@ -29,7 +29,7 @@ func Pace(c config.Config) time.Duration {
 // see takes in a Lease, or the check-in of an agent without one, as the cache has it. It says whether that has to be
 // judged.
 func (h *handler) see(lease *coordinationv1.Lease, cluster *fleet.Cluster) (evidence, bool) {
-	e := evidence{cluster: cluster, now: h.Clock.Now(), grace: h.grace(lease)}
+	e := evidence{cluster: cluster, lease: lease, now: h.Clock.Now(), grace: h.grace(lease)}
 	var judge bool
 	if renewed := renewTime(lease); renewed.IsZero() && !cluster.Status.Agent.LastSeen.IsZero() {
 		e.legacy, e.grace = true, registration.Grace(h.checkin())

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
-	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -78,7 +77,7 @@ func keyless(r *fleet.ClusterRegistration) bool {
 // unrecorded finds the grant of a hub before this one, whose credential is only known to work.
 func unrecorded(e evidence) *fleet.ClusterRegistration {
 	for _, r := range newestFirst(e.requests) {
-		if r.Status.Granted && len(r.Status.Credentials) == 0 && conditions.GetCondition(r.Status.Conditions, fleet.RegistrationConditionGranted) == nil {
+		if registration.GrantedByUpstream(r) {
 			return r
 		}
 	}

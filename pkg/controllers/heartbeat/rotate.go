@@ -1,0 +1,148 @@
+package heartbeat
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/satoken"
+	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/registration"
+)
+
+// rotation is a reason to replace a credential that is not due for renewal.
+type rotation int
+
+const (
+	noRotation rotation = iota
+	// fromUpstream replaces upstream Fleet's credential with one that expires.
+	fromUpstream
+	// forRollback issues a credential that does not expire, because upstream Fleet renews none.
+	forRollback
+	// undoRollback replaces that one again.
+	undoRollback
+)
+
+// rotationRetry is the delay between the steps of a rotation that do not wait for the agent.
+const rotationRetry = 2 * time.Second
+
+func (e evidence) preparesRollback() bool {
+	return e.lease.Annotations[names.PrepareRollbackAnnotation] == "true"
+}
+
+func rotationOf(e evidence, u use, rollbackTokens []*corev1.Secret) rotation {
+	switch {
+	case u.inherited() && needsReplacement(e, u.request):
+		return fromUpstream
+	case u.record == nil:
+		return noRotation
+	case e.preparesRollback() && u.record.Expires != nil:
+		return forRollback
+	case !e.preparesRollback() && slices.ContainsFunc(rollbackTokens, func(s *corev1.Secret) bool {
+		return registration.Digest(string(s.Data[corev1.ServiceAccountTokenKey])) == u.record.Digest
+	}):
+		return undoRollback
+	}
+	return noRotation
+}
+
+// rotate takes the next step of a rotation. The new credential is delivered like a renewed one, and the old one stays valid
+// until the agent's heartbeat names the new one.
+func (h *handler) rotate(e evidence, v verdict) error {
+	holder, canRenew := registration.ParseHolder(e.pulse.holder)
+	r := v.use.request
+	if !canRenew || r == nil || !r.Status.Granted || v.contact != connected || v.clone != nil || v.problem != "" || e.cluster.Spec.Revoked {
+		return nil
+	}
+	tokens, err := h.Secrets.Cache().List(h.Names.Agents, labels.SelectorFromSet(labels.Set{names.RollbackTokenLabel: string(r.UID)}))
+	if err != nil {
+		return err
+	}
+	why := rotationOf(e, v.use, tokens)
+	if e.preparesRollback() || v.use.record == nil {
+		tokens = nil // possibly in use
+	}
+	if why == noRotation && len(tokens) == 0 && e.lease.Annotations[names.CredentialOfferAnnotation] == "" {
+		return nil
+	}
+	h.tracker.invalidate(e.lease.Namespace)
+	// A cache miss must not delete a token that the agent is about to use.
+	offered, err := kube.Optional(h.Secrets.Get(e.lease.Namespace, names.RenewedCredentialSecret, metav1.GetOptions{}))
+	switch {
+	case err != nil:
+		return err
+	case offered != nil:
+		return h.offer(e, offered)
+	case why == noRotation:
+		for _, token := range tokens {
+			err = cmp.Or(err, h.discard(token))
+		}
+		return cmp.Or(err, h.annotateOffer(e, ""))
+	case why == fromUpstream:
+		old := r
+		if r = e.request(replacementName(old)); r == nil || e.accounts[r.Name] == "" {
+			return h.createReplacement(e, old) // the event of its ServiceAccount requeues the Lease
+		}
+	}
+	h.Leases.EnqueueAfter(e.lease.Namespace, e.lease.Name, rotationRetry)
+	if why == forRollback {
+		return h.issueRollbackToken(e, r, holder.Digest)
+	}
+	return h.renew(e, r)
+}
+
+// offer asks the agent to fetch a credential, or deletes the credential if it has become invalid.
+func (h *handler) offer(e evidence, secret *corev1.Secret) error {
+	record, ok := registration.RecordOf(secret.Annotations)
+	if !ok || secret.Type != names.CredentialSecretType {
+		return fmt.Errorf("secret %s/%s has no credential metadata; delete it so that a new one is issued", secret.Namespace, secret.Name)
+	}
+	for _, r := range e.requests {
+		if good(record, secret, e, r) {
+			return cmp.Or(h.remember(r, record), h.annotateOffer(e, record.Digest))
+		}
+	}
+	return h.discard(secret)
+}
+
+func (h *handler) annotateOffer(e evidence, digest string) error {
+	if e.lease.Annotations[names.CredentialOfferAnnotation] == digest {
+		return nil
+	}
+	lease := e.lease.DeepCopy()
+	lease.Annotations[names.CredentialOfferAnnotation] = digest
+	if digest == "" {
+		delete(lease.Annotations, names.CredentialOfferAnnotation)
+	}
+	_, err := h.Leases.Update(lease)
+	return err
+}
+
+// issueRollbackToken creates a ServiceAccount token Secret, and delivers the token once Kubernetes has filled it in. The
+// name is new each time, because the same name would give the same token and make a deleted one valid again.
+func (h *handler) issueRollbackToken(e evidence, r *fleet.ClusterRegistration, currentDigest string) error {
+	name := "rollback-" + string(r.UID) + "-" + currentDigest
+	secret, err := h.Secrets.Get(h.Names.Agents, name, metav1.GetOptions{})
+	if apierrors.IsNotFound(err) {
+		secret, err = h.Secrets.Create(&corev1.Secret{
+			ObjectMeta: metav1.ObjectMeta{
+				Namespace: h.Names.Agents, Name: name,
+				Labels:      map[string]string{names.ManagedLabel: "true", names.RollbackTokenLabel: string(r.UID)},
+				Annotations: map[string]string{corev1.ServiceAccountNameKey: names.Account(r.Name, string(r.UID)), names.OwnerAnnotation: ownerOf(r)},
+			},
+			Type: corev1.SecretTypeServiceAccountToken,
+		})
+	}
+	if err != nil || len(secret.Data[corev1.ServiceAccountTokenKey]) == 0 {
+		return err
+	}
+	return h.deliver(e, r, satoken.Minted{Token: string(secret.Data[corev1.ServiceAccountTokenKey])})
+}
