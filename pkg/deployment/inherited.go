@@ -23,10 +23,22 @@ func StableID(bundle *fleet.Bundle, t target.Target, bd *fleet.BundleDeployment)
 	takeover := target.IsInherited(bundle) && bundle.Status.ObservedGeneration == bundle.Generation
 	have, haveErr := fingerprint(bd.Spec.Options, bd.Spec.ValuesHash, takeover)
 	want, wantErr := fingerprint(t.Options, "", takeover)
+	if have != want && takeover && t.Unrendered != nil {
+		// The rendered values take effect with the next deployment.
+		t.Options.Helm = t.Unrendered
+		want, wantErr = fingerprint(t.Options, "", takeover)
+	}
 	if haveErr != nil || wantErr != nil || have != want {
 		return t.DeploymentID
 	}
 	return bd.Spec.DeploymentID
+}
+
+// Postponed reports whether a BundleDeployment keeps its ID although the target's options or values differ.
+func Postponed(t target.Target, bd *fleet.BundleDeployment) bool {
+	have, haveErr := fingerprint(bd.Spec.Options, bd.Spec.ValuesHash, false)
+	want, wantErr := fingerprint(t.Options, "", false)
+	return t.DeploymentID == bd.Spec.DeploymentID && haveErr == nil && wantErr == nil && have != want
 }
 
 // fingerprint hashes options so that empty and absent fields are equal. valuesHash is set if the values are in a Secret.

@@ -30,6 +30,8 @@ type Target struct {
 	Options fleet.BundleDeploymentOptions
 	// NamespaceLabels and NamespaceAnnotations are those of Options, never nil.
 	NamespaceLabels, NamespaceAnnotations map[string]string
+	// Unrendered are the Helm options before templating, set only if the cluster has no labels: upstream Fleet deploys those.
+	Unrendered *fleet.HelmOptions
 	// DeploymentID names this version: the content and the options.
 	DeploymentID string
 	// Groups are the ClusterGroups that the cluster is in. A rollout can be divided by them.

@@ -59,6 +59,9 @@ func (c *compiled) find(cluster *fleet.Cluster, manifestID string) (*Target, *Re
 	helm := *v.options.Helm
 	t.Options.Helm = &helm
 	if v.ofCluster() {
+		if IsInherited(c.bundle) && len(usableLabels(cluster)) == 0 {
+			t.Unrendered = &helm
+		}
 		if t.Options.Helm, why = c.render(v, cluster); why != nil {
 			return refuse(why)
 		}

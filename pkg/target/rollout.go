@@ -70,6 +70,10 @@ func Rollout(bundle *fleet.Bundle, placements []Placement) (Plan, error) {
 		}
 	}
 	for i, placement := range placements {
+		if IsInherited(bundle) && placement.Deployment != nil && placement.current() == placement.DeploymentID {
+			// Even in a halted rollout: only this reconcile can adopt options that upstream Fleet merged differently.
+			r.steps[i].Stage, r.steps[i].Sync = true, true
+		}
 		r.plan.Place[placement.Key()] = r.steps[i]
 	}
 	r.report()

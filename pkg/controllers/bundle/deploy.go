@@ -94,6 +94,10 @@ func (h *handler) deployAll(bundle *fleet.Bundle) error {
 		out.deferredRemovals = len(verdict.Deferred)
 		out.retry = errors.Join(out.retry, h.sweepCopies(in))
 	}
+	if out.behind && target.IsInherited(bundle) {
+		h.goOn(bundle, out) // writing the status would end the adoption of BundleDeployments that still need it
+		return out.retry
+	}
 	if err := h.report(in, out, res); err != nil {
 		return errors.Join(err, out.retry)
 	}
