@@ -96,6 +96,7 @@ func newApp(out, errOut io.Writer) *cli.App {
 			dumpCommand(),
 			bundleDiffCommand(),
 			cleanupCommand(),
+			migrateCommand(),
 			completionCommand(),
 			completeCommand(),
 			versionCommand(),

@@ -1,0 +1,121 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+	coordinationv1 "k8s.io/api/coordination/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/migrate"
+	"github.com/rancher/fleet/pkg/names"
+)
+
+func prepareRollbackCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "prepare-rollback",
+		Usage: "Move agents to credentials that work with upstream Fleet",
+		Description: "Upstream Fleet does not renew credentials. Run this before helm rollback to give every agent\n" +
+			"one that does not expire. It takes about two heartbeats.\n\n" +
+			"Examples:\n\n   fleet migrate prepare-rollback\n   fleet migrate prepare-rollback --undo",
+		Flags: append(contextFlags(), hubNamespaceFlag(),
+			&cli.BoolFlag{Name: "undo", Usage: "return to expiring credentials"},
+			&cli.DurationFlag{Name: "timeout", Value: 5 * time.Minute, Usage: "how long to wait for the agents"}),
+		Action: prepareRollback,
+	}
+}
+
+func prepareRollback(c *cli.Context) error {
+	h, err := connect(c)
+	if err != nil {
+		return err
+	}
+	undo := c.Bool("undo")
+	// Upstream Fleet before 0.15.1 deletes namespaces that have this label but no Cluster.
+	agents := names.NamespacesOf(c.String(flagSystem)).Agents
+	if _, err := h.clients.CoreV1().Namespaces().Patch(c.Context, agents, types.MergePatchType, togglePatch("labels", names.ManagedLabel, undo), metav1.PatchOptions{}); err != nil {
+		return fmt.Errorf("updating namespace %s (derived from --%s): %w", agents, flagSystem, err)
+	}
+	done := "No agent uses an expiring credential. You can run helm rollback now."
+	if undo {
+		done = "Agents return to expiring credentials with their next heartbeats."
+		_, err = annotateForRollback(c.Context, h, false)
+	} else {
+		err = awaitRollbackCredentials(c, h)
+	}
+	if err == nil {
+		_, err = fmt.Fprintln(c.App.Writer, done)
+	}
+	return err
+}
+
+func awaitRollbackCredentials(c *cli.Context, h *hub) error {
+	var waiting, ungranted []string
+	err := wait.PollUntilContextTimeout(c.Context, 2*time.Second, c.Duration("timeout"), true, func(context.Context) (bool, error) {
+		leases, err := annotateForRollback(c.Context, h, true)
+		if err != nil {
+			return false, err
+		}
+		before := len(waiting)
+		waiting, ungranted = nil, nil
+		err = each(c.Context, h, kindRequest, metav1.NamespaceAll, metav1.ListOptions{}, func(r *fleet.ClusterRegistration) error {
+			if cluster := (object{r.Namespace, r.Status.ClusterName}); !migrate.SurvivesRollback(r, leases[cluster]) {
+				waiting = append(waiting, fmt.Sprintf("%s (%s)", cluster, r.Name))
+			} else if !r.Status.Granted {
+				ungranted = append(ungranted, r.Namespace+"/"+r.Name)
+			}
+			return nil
+		})
+		if len(waiting) > 0 && len(waiting) != before {
+			note(c, "waiting for %d agent(s)", len(waiting))
+		}
+		return len(waiting) == 0, err
+	})
+	if len(ungranted) > 0 {
+		note(c, "upstream Fleet grants pending, denied and revoked ClusterRegistrations; delete these first: %s", strings.Join(ungranted, ", "))
+	}
+	if wait.Interrupted(err) && len(waiting) > 0 {
+		return fmt.Errorf("these clusters still have an expiring credential: %s. Check them with `fleet cluster explain` and run this command again, or register them again after the rollback",
+			strings.Join(waiting, ", "))
+	}
+	return err
+}
+
+// annotateForRollback sets or removes the annotation on all heartbeat Leases, and returns them by Cluster.
+func annotateForRollback(ctx context.Context, h *hub, on bool) (map[object]*coordinationv1.Lease, error) {
+	client := h.clients.CoordinationV1()
+	list, err := client.Leases(metav1.NamespaceAll).List(ctx, metav1.ListOptions{LabelSelector: names.ManagedLabel + "=true"})
+	if err != nil {
+		return nil, fmt.Errorf("listing heartbeat Leases: %w", err)
+	}
+	leases := map[object]*coordinationv1.Lease{}
+	for _, lease := range list.Items {
+		if lease.Name != names.HeartbeatLease {
+			continue
+		}
+		leases[object{lease.Annotations[names.ClusterNamespaceAnnotation], lease.Annotations[names.ClusterAnnotation]}] = &lease
+		if (lease.Annotations[names.PrepareRollbackAnnotation] == "true") == on {
+			continue
+		}
+		patch := togglePatch("annotations", names.PrepareRollbackAnnotation, on)
+		if _, err := client.Leases(lease.Namespace).Patch(ctx, lease.Name, types.MergePatchType, patch, metav1.PatchOptions{}); err != nil {
+			return nil, fmt.Errorf("annotating Lease %s/%s: %w", lease.Namespace, lease.Name, err)
+		}
+	}
+	return leases, nil
+}
+
+// togglePatch sets a label or annotation to "true", or removes it.
+func togglePatch(field, key string, on bool) []byte {
+	value := "null"
+	if on {
+		value = `"true"`
+	}
+	return fmt.Appendf(nil, `{"metadata":{%q:{%q:%s}}}`, field, key, value)
+}

@@ -1,0 +1,91 @@
+package migrate
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	coordinationv1 "k8s.io/api/coordination/v1"
+	"sigs.k8s.io/yaml"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/content"
+	"github.com/rancher/fleet/pkg/explain/delivery"
+	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/registration"
+)
+
+// parse decodes documents into one object, later ones over earlier ones.
+func parse[T any](t *testing.T, documents ...string) *T {
+	out := new(T)
+	for _, document := range documents {
+		require.NoError(t, yaml.UnmarshalStrict([]byte(document), out))
+	}
+	return out
+}
+
+func reasons(r Report) (list []string) {
+	for _, f := range r.Findings {
+		list = append(list, f.Reason)
+	}
+	return list
+}
+
+func TestBundle(t *testing.T) {
+	for _, c := range []struct {
+		spec, deployment string
+		want             []string
+	}{
+		{`{helm: {values: {}}}`, `{}`, nil},
+		{`{targets: [{}, {clusterSelector: {}, doNotDeploy: true}]}`, `{}`, nil},
+		{`{targets: [{doNotDeploy: true}]}`, `{}`, []string{"Uninstalled"}},
+		{`{}`, `{metadata: {name: other, namespace: other}}`, []string{"Installed"}},
+		{`{defaultNamespace: other}`, `{}`, []string{"Redeployed"}},
+		{`{defaultNamespace: other}`, `{spec: {stagedDeploymentID: next}}`, []string{"RolloutInProgress"}},
+		{`{targets: [{helm: {maxHistory: 5}}]}`, `{}`, []string{"OptionsPostponed"}},
+		{`{valuesHash: missing}`, `{}`, []string{"BundleRejected"}},
+		{`{helm: {values: {a: "${ .Missing }"}}}`, `{}`, []string{"TargetRejected"}},
+		{`{}`, `{status: {conditions: [{type: Installed, status: "False"}]}}`, []string{"Retried"}},
+		{`{resources: [{name: .chart/a/Chart.yaml}, {name: kustomization.yml}]}`, `{}`, []string{"KustomizationName", "RemoteChart"}},
+	} {
+		var facts delivery.Facts
+		facts.Bundle = parse[fleet.Bundle](t, `{metadata: {name: web, namespace: ws, generation: 1}, status: {observedGeneration: 1},
+  spec: {resources: [{name: a.yaml}], targets: [{clusterName: edge}]}}`, "spec: "+c.spec)
+		manifest, err := content.New(facts.Bundle.Spec.Resources)
+		require.NoError(t, err)
+		namespace := names.ClusterPlace("ws", "edge", 0)
+		facts.Clusters = append(facts.Clusters, parse[fleet.Cluster](t, `{metadata: {name: edge, namespace: ws}, status: {namespace: `+namespace+`}}`))
+		facts.Deployments = append(facts.Deployments, parse[fleet.BundleDeployment](t,
+			`metadata: {name: web, namespace: `+namespace+`, labels: {fleet.cattle.io/bundle-name: web, fleet.cattle.io/bundle-namespace: ws}}`,
+			`spec: {deploymentID: &id "`+manifest.ID()+`:upstream", stagedDeploymentID: *id}`, c.deployment))
+		var r Report
+		r.Bundle(facts)
+		assert.Equal(t, c.want, reasons(r), "%+v", c)
+	}
+}
+
+func TestFindingsAreMergedAndRanked(t *testing.T) {
+	var r Report
+	r.GitRepo(parse[fleet.GitRepo](t, `{metadata: {name: a, namespace: ws}, spec: {clientSecretName: git}}`), true)
+	r.GitRepo(parse[fleet.GitRepo](t, `{metadata: {name: b, namespace: ws}, spec: {helmSecretName: helm}}`), false)
+	r.Cluster(parse[fleet.Cluster](t, `spec: {kubeConfigSecret: k}`), errors.New("exec plugin"), time.Now())
+	r.Shard("Bundle", parse[fleet.Bundle](t, `metadata: {labels: {fleet.cattle.io/shard-ref: a}}`), false)
+	require.Equal(t, []string{"KubeconfigRejected", "ShardIgnored", "ClusterOffline", "FleetYAMLNotChecked", "SecretPermission"}, reasons(r))
+	assert.Equal(t, []string{"GitRepo ws/a", "GitRepo ws/b"}, r.Findings[4].Objects)
+}
+
+func TestSurvivesRollback(t *testing.T) {
+	r := parse[fleet.ClusterRegistration](t, `status: {granted: true}`)
+	assert.True(t, SurvivesRollback(r, nil), "upstream's own credential")
+	expiring, permanent := registration.Digest("expiring"), registration.Digest("permanent")
+	r.Status.Credentials = []fleet.CredentialRecord{{Digest: expiring, Expires: &r.CreationTimestamp}, {Digest: permanent}}
+	lease := func(inUse, offered string) *coordinationv1.Lease {
+		return parse[coordinationv1.Lease](t, `spec: {holderIdentity: pod/-/`+inUse+`}`, `metadata: {annotations: {`+names.CredentialOfferAnnotation+`: "`+offered+`"}}`)
+	}
+	assert.True(t, SurvivesRollback(r, lease(permanent, "")))
+	assert.False(t, SurvivesRollback(r, lease(expiring, permanent)))
+	assert.False(t, SurvivesRollback(r, lease(permanent, expiring)))
+	assert.False(t, SurvivesRollback(r, nil))
+}

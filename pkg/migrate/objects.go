@@ -1,0 +1,75 @@
+package migrate
+
+import (
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/config"
+	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/registration"
+)
+
+// Cluster reports what happens to a cluster's agent. kubeconfigErr is why its kubeconfig cannot be used, if it has one.
+func (r *Report) Cluster(c *fleet.Cluster, kubeconfigErr error, now time.Time) {
+	object := ref("Cluster", c)
+	_, unmanaged := c.Labels[names.NonManagedAgentLabel]
+	switch {
+	case c.Spec.KubeConfigSecret == "" && unmanaged:
+		r.Add(Warning, "AgentNotManaged", object, "Upstream's agent and its credential stay until you upgrade the fleet-agent chart on the cluster")
+	case c.Spec.KubeConfigSecret == "":
+		r.Add(Info, "AgentUpgraded", object, "The agent is upgraded through its bundle, and gets a pinned key and an expiring credential")
+	case !registration.AllowedSecretNamespace(c.Namespace, c.Spec.KubeConfigSecretNamespace):
+		r.Add(Blocker, "KubeconfigRejected", object, "spec.kubeConfigSecretNamespace is not allowed: move the Secret to the Cluster's namespace")
+	case kubeconfigErr != nil:
+		r.Add(Blocker, "KubeconfigRejected", object, "The cluster cannot be imported: "+kubeconfigErr.Error())
+	default:
+		r.Add(Info, "AgentReimported", object, "The cluster is imported again, which replaces its agent and credential")
+	}
+	if now.Sub(c.Status.Agent.LastSeen.Time) > registration.Grace(config.DefaultCheckinInterval) {
+		r.Add(Warning, "ClusterOffline", object, "The agent has not checked in recently. It keeps its credential and is upgraded when it reconnects")
+	}
+}
+
+// Token reports that a token's values change.
+func (r *Report) Token(t *fleet.ClusterRegistrationToken) {
+	if cluster, _ := registration.MadeForCluster(t); cluster == "" {
+		r.Add(Info, "TokenReissued", ref("ClusterRegistrationToken", t), "The Secret gets new values. Saved values work until the token expires; add tokenName to them if it is missing")
+	}
+}
+
+// GitRepo reports the permissions that a GitRepo's authors need. filesChecked means that checkouts were validated too.
+func (r *Report) GitRepo(repo *fleet.GitRepo, filesChecked bool) {
+	object := ref("GitRepo", repo)
+	if s := repo.Spec; s.ClientSecretName != "" || s.HelmSecretName != "" || s.HelmSecretNameForPaths != "" {
+		r.Add(Warning, "SecretPermission", object, "Syncing continues, but changing the URL, TLS settings or Secret requires the verb get or use on that Secret, which Rancher's workspace roles lack")
+	}
+	if !filesChecked {
+		r.Add(Warning, "FleetYAMLNotChecked", object, "A fleet.yaml with `targets` or `imageScans` fails at the next sync. The hub does not store these files: pass your checkouts as arguments")
+	}
+}
+
+// HelmOp reports the permissions that a HelmOp's authors need.
+func (r *Report) HelmOp(op *fleet.HelmOp) {
+	if op.Spec.HelmSecretName != "" {
+		r.Add(Warning, "SecretPermission", ref("HelmOp", op), "Editing a HelmOp with spec.helmSecretName requires permission to get the workspace's Secrets")
+	}
+}
+
+// Schedule reports that Schedules have no feature flag.
+func (r *Report) Schedule(s *fleet.Schedule) {
+	r.Add(Warning, "ScheduleEnforced", ref("Schedule", s), "Schedules are always enforced, even without EXPERIMENTAL_SCHEDULES. Delete those that should not delay deployments")
+}
+
+// ImageScan reports that ImageScans are not supported.
+func (r *Report) ImageScan(s *fleet.ImageScan) {
+	r.Add(Blocker, "ImageScanUnsupported", ref("ImageScan", s), "Images are no longer scanned. Remove imageScans from fleet.yaml and update tags with another tool")
+}
+
+// Shard reports an object that no controller of an unsharded upstream hub reconciles.
+func (r *Report) Shard(kind string, o metav1.Object, hubHasShards bool) {
+	if !hubHasShards && o.GetLabels()[names.Prefix+"shard-ref"] != "" {
+		r.Add(Blocker, "ShardIgnored", ref(kind, o), "Upstream ignores this object because its shard does not exist, but a hub without shards reconciles it. Delete it or remove its shard-ref label")
+	}
+}
