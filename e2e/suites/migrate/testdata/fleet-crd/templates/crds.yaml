@@ -1,0 +1,19 @@
+{{- /* Policy and HelmOp are missing, as in older versions. */}}
+{{- range list "Bundle" "BundleDeployment" "BundleNamespaceMapping" "Cluster" "ClusterGroup" "ClusterRegistration" "ClusterRegistrationToken" "Content" "GitRepo" "GitRepoRestriction" "ImageScan" "Schedule" }}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: {{ lower . }}s.fleet.cattle.io
+spec:
+  group: fleet.cattle.io
+  names: {kind: {{ . }}, plural: {{ lower . }}s}
+  scope: {{ ternary "Cluster" "Namespaced" (eq . "Content") }}
+  versions:
+    - name: v1alpha1
+      served: true
+      storage: true
+      subresources: {status: {}}
+      schema:
+        openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}
+{{- end }}
