@@ -9,6 +9,7 @@ import (
 	"github.com/rancher/fleet/pkg/config"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
+	"github.com/rancher/fleet/pkg/shard"
 )
 
 // Cluster reports what happens to a cluster's agent. kubeconfigErr is why its kubeconfig cannot be used, if it has one.
@@ -69,7 +70,7 @@ func (r *Report) ImageScan(s *fleet.ImageScan) {
 
 // Shard reports an object that no controller of an unsharded upstream hub reconciles.
 func (r *Report) Shard(kind string, o metav1.Object, hubHasShards bool) {
-	if !hubHasShards && o.GetLabels()[names.Prefix+"shard-ref"] != "" {
+	if !hubHasShards && o.GetLabels()[shard.RefLabel] != "" {
 		r.Add(Blocker, "ShardIgnored", ref(kind, o), "Upstream ignores this object because its shard does not exist, but a hub without shards reconciles it. Delete it or remove its shard-ref label")
 	}
 }
