@@ -28,7 +28,7 @@ func (s Snapshot) Cluster(workspace, name string) *ClusterDetail {
 			deployments = append(deployments, d)
 		}
 	}
-	return &ClusterDetail{Row: rowOf(c, deployments), Labels: c.Labels, Explanation: explain.Explain(s.facts(c))}
+	return &ClusterDetail{Row: s.rowOf(c, deployments), Labels: c.Labels, Explanation: explain.Explain(s.facts(c))}
 }
 
 func (s Snapshot) facts(c *fleet.Cluster) explain.Facts {

@@ -68,16 +68,16 @@ func (s Snapshot) Grid(f Filter) (rows []Row, columns []Bundle) {
 		if !nameContains(c.Namespace, c.Name, f.Cluster) || f.Labels != nil && !f.Labels.Matches(labels.Set(c.Labels)) {
 			continue
 		}
-		if row := rowOf(c, byNamespace[c.Status.Namespace]); row.hasState(f.State) {
+		if row := s.rowOf(c, byNamespace[c.Status.Namespace]); row.hasState(f.State) {
 			rows = append(rows, row)
 		}
 	}
 	return rows, columns
 }
 
-func rowOf(c *fleet.Cluster, deployments []*Deployment) Row {
+func (s Snapshot) rowOf(c *fleet.Cluster, deployments []*Deployment) Row {
 	state, message := registration.StateOf(c)
-	return Row{Item: newItem(c.Namespace, c.Name, state, message), AgentVersion: c.Status.Agent.Version, Upgrade: agentUpgrade(c), Deployments: deployments}
+	return Row{Item: newItem(c.Namespace, c.Name, state, message), AgentVersion: c.Status.Agent.Version, Upgrade: s.agentUpgrade(c), Deployments: deployments}
 }
 
 func (r Row) hasState(state string) bool {

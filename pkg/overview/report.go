@@ -14,10 +14,11 @@ import (
 	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/explain"
 	"github.com/rancher/fleet/pkg/explain/delivery"
+	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
 
-// UpToDate is the state of an agent that has no upgrade pending.
+// UpToDate is the state of an agent that has no upgrade pending and no problem with its bundle.
 const UpToDate = "UpToDate"
 
 // Report is the output of `fleet status`. Its JSON fields may be added to, but not changed.
@@ -141,7 +142,7 @@ func (s Snapshot) clusterSections() (clusters, agents Section) {
 		c := &s.Clusters[i]
 		state, waitsFor := explain.StateOf(c, requests[c.Namespace+"/"+c.Name])
 		clusters.add(newItem(c.Namespace, c.Name, state, waitsFor), registration.StateConnected)
-		if upgrade := agentUpgrade(c); upgrade.State != "" {
+		if upgrade := s.agentUpgrade(c); upgrade.State != "" {
 			agents.add(upgrade, UpToDate)
 		}
 	}
@@ -149,7 +150,7 @@ func (s Snapshot) clusterSections() (clusters, agents Section) {
 }
 
 // agentUpgrade has no state for a cluster without a registered agent. The condition is absent until the first upgrade.
-func agentUpgrade(c *fleet.Cluster) Item {
+func (s Snapshot) agentUpgrade(c *fleet.Cluster) Item {
 	if c.Spec.Revoked || !conditions.IsTrue(c.Status.Conditions, fleet.ClusterConditionRegistered) {
 		return Item{}
 	}
@@ -157,6 +158,12 @@ func agentUpgrade(c *fleet.Cluster) Item {
 		if condition := conditions.GetCondition(c.Status.Conditions, kind); condition != nil && condition.Status != corev1.ConditionTrue {
 			return newItem(c.Namespace, c.Name, cmp.Or(condition.Reason, Unknown), condition.Message)
 		}
+	}
+	i, found := slices.BinarySearchFunc(s.Bundles, names.AgentBundle(c.Name), func(b Bundle, name string) int {
+		return cmp.Or(cmp.Compare(b.Workspace, c.Namespace), cmp.Compare(b.Name, name))
+	})
+	if found && s.Bundles[i].Agent && s.Bundles[i].State != string(fleet.Ready) {
+		return newItem(c.Namespace, c.Name, s.Bundles[i].State, s.Bundles[i].Message)
 	}
 	return Item{Workspace: c.Namespace, Name: c.Name, State: UpToDate}
 }
