@@ -45,12 +45,17 @@ func RunGitJob(ctx context.Context, o GitJobOptions) error {
 	if err != nil {
 		return fmt.Errorf("clients: %w", err)
 	}
-	if err := serveWebhooks(ctx, o); err != nil {
-		return err
-	}
 	var leads, started atomic.Bool
 	defer export(o.Registry, leaderMetrics(o.Options, "gitjob", &started))()
 	defer serve(ctx, o.Options, &leads, &started)()
+	if !awaitCRDs(ctx, clients) {
+		return nil
+	}
+	leads.Store(true) // not Ready until webhooks are received
+	if err := serveWebhooks(ctx, o); err != nil {
+		return err
+	}
+	leads.Store(false)
 	return process.Lead(ctx, clients, o.Election, func(ctx context.Context) error {
 		leads.Store(true)
 		hub, err := clientfactory.NewHub(ctx, o.Config, clientfactory.HubOptions{SystemNamespace: o.Names.System, KindWorkers: o.Workers, Shard: o.Shard})

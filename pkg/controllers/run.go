@@ -72,6 +72,9 @@ func Run(ctx context.Context, o Options) error {
 	defer export(o.Registry, leaderMetrics(o, "controller", &started))()
 	stop := serve(ctx, o, &leads, &started)
 	defer stop()
+	if !awaitCRDs(ctx, clients) {
+		return nil
+	}
 	return process.Lead(ctx, clients, o.Election, func(ctx context.Context) error {
 		leads.Store(true)
 		logrus.WithFields(logrus.Fields{"namespace": o.Names.System, "identity": o.Election.Identity}).Info("Acquired leadership")
