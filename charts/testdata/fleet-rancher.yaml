@@ -48,6 +48,8 @@ kind: Namespace
 metadata:
   annotations:
     helm.sh/resource-policy: keep
+  labels:
+    fleet.cattle.io/managed: "true"
   name: cattle-fleet-agents-system
 spec: {}
 status: {}

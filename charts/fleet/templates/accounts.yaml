@@ -3,6 +3,11 @@ The two namespaces in which the controller may make accounts and mint tokens: cl
 cluster-admin. They outlive the release, as registered clusters do. One that exists and is not this release's (a controller
 made it, or another chart) is used as it is: Helm would refuse to take it over.
 */}}
+{{- /* Upstream's cleanup container still runs during an upgrade, and deletes managed namespaces that have no Cluster. */}}
+{{- $upstream := false }}
+{{- range dig "spec" "template" "spec" "containers" list (lookup "apps/v1" "Deployment" .Release.Namespace "fleet-controller") }}
+{{- $upstream = or $upstream (eq .name "fleet-cleanup") }}
+{{- end }}
 {{- range list (include "fleet.registrationNamespace" .) (include "fleet.agentsNamespace" .) }}
 {{- $live := lookup "v1" "Namespace" "" . }}
 {{- $marks := default dict ($live.metadata).annotations }}
@@ -13,6 +18,11 @@ apiVersion: v1
 kind: Namespace
 metadata:
   name: {{ . }}
+  {{- if and (not $upstream) (eq . (include "fleet.agentsNamespace" $)) }}
+  # Rancher treats it as a system namespace by this label. It knows the other one by name.
+  labels:
+    fleet.cattle.io/managed: "true"
+  {{- end }}
   annotations:
     helm.sh/resource-policy: keep
 {{- end }}

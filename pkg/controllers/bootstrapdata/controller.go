@@ -96,7 +96,11 @@ func (h *handler) reconcile() error {
 // createIfMissing takes the error of a Get. A namespace that exists is left as it is, whoever made it.
 func (h *handler) createIfMissing(name string, err error) error {
 	if apierrors.IsNotFound(err) {
-		_, err = h.Namespaces.Create(namespace(name))
+		ns := namespace(name)
+		if name == h.Names.Agents { // as in the chart
+			ns.Labels = map[string]string{names.ManagedLabel: "true"}
+		}
+		_, err = h.Namespaces.Create(ns)
 		if apierrors.IsAlreadyExists(err) {
 			return nil
 		}
