@@ -157,6 +157,8 @@ func beats(o Options, instance string, counted *metrics.Metrics, report *upgrade
 		Upgrade:         report.Status,
 		UpgradeChanged:  report.Changed(),
 		Bundles:         bundles.reconciler.Bundles,
+		Leftovers:       bundles.garbage.Leftovers.Status,
+		Prune:           bundles.garbage.Leftovers.Request,
 		BundlesChanged:  bundles.told,
 		Clock:           o.Clock,
 		Random:          rand.Float64,

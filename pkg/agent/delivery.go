@@ -73,6 +73,7 @@ func startDelivery(ctx context.Context, cfg *rest.Config, client kubernetes.Inte
 		Interval: func(ctx context.Context) time.Duration { return garbageInterval(ctx, client, o.Namespace) },
 		Clock:    o.Clock, Random: rand.Float64,
 	}
+	d.garbage.Leftovers = &gc.Leftovers{Deployer: deployer, Bundles: d.reconciler, Wake: func() { wake(woken) }, Changed: func() { wake(d.told) }}
 	return d, nil
 }
 

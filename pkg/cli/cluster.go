@@ -34,6 +34,7 @@ func clusterCommand() *cli.Command {
 			redeployCommand(),
 			revokeCommand(),
 			readmitCommand(),
+			clusterPruneCommand(),
 			clusterApproveCommand(),
 			clusterAddressesCommand(),
 			clusterRecoverCommand(),

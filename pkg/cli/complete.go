@@ -176,7 +176,7 @@ func arguments(ctx context.Context, verb string, typed map[string]string) []stri
 		return slices.Collect(maps.Keys(completionScripts))
 	case "cluster add":
 		return clientconfig.UserContexts(typed[flagKubeconfig])
-	case "cluster explain", "cluster redeploy", "cluster remove":
+	case "cluster explain", "cluster prune", "cluster redeploy", "cluster remove":
 		return objectNames[fleet.Cluster](ctx, kindCluster, typed, func(*fleet.Cluster) bool { return true })
 	case "cluster revoke":
 		return objectNames[fleet.Cluster](ctx, kindCluster, typed, func(c *fleet.Cluster) bool { return !c.Spec.Revoked })

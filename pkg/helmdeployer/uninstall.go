@@ -89,6 +89,10 @@ func (d *Deployer) forget(ctx context.Context, release Deployed) error {
 		return err
 	}
 	defer end()
+	return d.forgetLocked(ctx, release)
+}
+
+func (d *Deployer) forgetLocked(ctx context.Context, release Deployed) error {
 	self, err := d.self()
 	if err != nil {
 		return err
@@ -123,6 +127,11 @@ func (d *Deployer) uninstall(ctx context.Context, release Deployed) (client *clu
 	} else if !proven { // before all of its records are read, which may be many and large
 		return nil, nil, unproven(release)
 	}
+	return d.uninstallLocked(ctx, release, false)
+}
+
+// uninstallLocked requires the release's turn. unsealed is set if a user asked to remove an unsealed release.
+func (d *Deployer) uninstallLocked(ctx context.Context, release Deployed, unsealed bool) (client *cluster.Client, notes map[string]string, err error) {
 	owner, revision := d.trusted.newest(release.Namespace, release.Name)
 	if revision == 0 {
 		owner = Owner{ServiceAccount: release.ServiceAccount}
@@ -136,7 +145,7 @@ func (d *Deployer) uninstall(ctx context.Context, release Deployed) (client *clu
 		return nil, nil, err
 	}
 	notes, known := d.lastNotes(ctx, records, release, revision)
-	if !known && d.isStrict() && !d.trusted.isNamed(release) && records.Newest() != nil {
+	if !known && !unsealed && d.isStrict() && !d.trusted.isNamed(release) && records.Newest() != nil {
 		return nil, nil, unproven(release)
 	}
 	client = identity.NewClient(ctx, cluster.Release{Namespace: release.Namespace, Name: release.Name}, debug)
@@ -147,7 +156,7 @@ func (d *Deployer) uninstall(ctx context.Context, release Deployed) (client *clu
 	uninstall := action.NewUninstall(configure(identity, client, records))
 	uninstall.IgnoreNotFound, uninstall.Timeout = true, cluster.HookTimeout
 	uninstall.DeletionPropagation = "background"
-	if uninstall.DisableHooks = !known; uninstall.DisableHooks {
+	if uninstall.DisableHooks = !known || unsealed; uninstall.DisableHooks {
 		logrus.WithField("release", release.Namespace+"/"+release.Name).Warn("Skipping the release's hooks: the agent cannot verify that it owns the release")
 	}
 	defer d.dropLoaded(release)

@@ -1,7 +1,6 @@
 // Package gc finds what an agent deployed for bundles that the hub no longer has: those that went while the agent was not
 // there to see it. It removes nothing by itself: whoever looks after the bundles is asked to look, and asks the hub.
-//
-// It may import pkg/helmdeployer, pkg/agent/pace and the standard library.
+// Releases that are kept are reported as leftovers, and pruned on request.
 package gc
 
 import (
@@ -33,6 +32,8 @@ type Config struct {
 	Wake <-chan struct{}
 	// Interval is the time between two looks, of which zero and less mean the default. It is asked each time.
 	Interval func(ctx context.Context) time.Duration
+	// Leftovers may be nil.
+	Leftovers *Leftovers
 
 	Clock  clock.WithTicker
 	Random pace.Random
@@ -80,15 +81,27 @@ func (c Config) once(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	unknown, ok := c.Unknown(bundlesOf(releases))
+	if !ok {
+		return nil
+	}
+	if c.Leftovers != nil {
+		orphans := slices.DeleteFunc(releases, func(r helmdeployer.Deployed) bool { return !slices.Contains(unknown, r.BundleID) })
+		orphans, err = c.Leftovers.sync(ctx, orphans)
+		unknown = bundlesOf(orphans)
+	}
+	if len(unknown) > 0 {
+		logrus.Infof("Found %d deployed bundles that may be orphaned; checking with the hub", len(unknown))
+		c.Look(unknown...)
+	}
+	return err
+}
+
+func bundlesOf(releases []helmdeployer.Deployed) []string {
 	var names []string
 	for _, release := range releases {
 		names = append(names, release.BundleID)
 	}
 	slices.Sort(names)
-	unknown, ok := c.Unknown(slices.Compact(names))
-	if ok && len(unknown) > 0 {
-		logrus.Infof("Found %d deployed bundles that may be orphaned; checking with the hub", len(unknown))
-		c.Look(unknown...)
-	}
-	return nil
+	return slices.Compact(names)
 }

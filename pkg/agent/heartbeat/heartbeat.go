@@ -31,6 +31,9 @@ type Options struct {
 	// Bundles is what is to be said of the bundles on the cluster, nil says nothing. BundlesChanged has it said at once.
 	Bundles        func(ctx context.Context) *fleet.AgentBundles
 	BundlesChanged <-chan struct{}
+	// Leftovers returns the leftover releases, and Prune receives names.PruneAnnotation after each heartbeat. Both may be nil.
+	Leftovers func() *fleet.AgentLeftovers
+	Prune     func(request string)
 
 	Clock  clock.Clock
 	Random pace.Random

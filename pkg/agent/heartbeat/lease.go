@@ -57,6 +57,9 @@ func (b *beat) once(ctx context.Context) time.Duration {
 	if b.listener.Announced != nil {
 		b.listener.Announced(b.lease.Annotations[names.AnnouncementAnnotation])
 	}
+	if b.options.Prune != nil {
+		b.options.Prune(b.lease.Annotations[names.PruneAnnotation])
+	}
 	b.lookForRenewal(ctx)
 	return pace.Jitter(b.options.Interval, b.options.Random)
 }

@@ -61,6 +61,9 @@ func (r *report) once(ctx context.Context) time.Duration {
 	if r.options.Bundles != nil {
 		status.Bundles = r.options.Bundles(ctx)
 	}
+	if r.options.Leftovers != nil {
+		status.Leftovers = r.options.Leftovers()
+	}
 	leaving, err := r.session.Report(ctx, r.session.Workspace, r.session.Cluster, status)
 	if ctx.Err() != nil {
 		return r.options.CheckinInterval

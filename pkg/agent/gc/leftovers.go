@@ -1,0 +1,137 @@
+package gc
+
+import (
+	"context"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/sirupsen/logrus"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/helmdeployer"
+	"github.com/rancher/fleet/pkg/safetext"
+)
+
+// Limits of status.agent.leftovers.
+const maxListed, maxName, maxError = 50, 64, 256
+
+// Deployer is the part of helmdeployer.Deployer that Leftovers uses.
+type Deployer interface {
+	Leftover(ctx context.Context, of helmdeployer.Deployed, origin string) (*helmdeployer.Leftover, error)
+	PruneLeftover(ctx context.Context, leftover helmdeployer.Leftover, origin string) error
+}
+
+// Bundles is the part of bundledeployment.Reconciler that Leftovers uses.
+type Bundles interface {
+	Unknown(names []string) (unknown []string, ok bool)
+	CurrentOrigin(ctx context.Context) (string, error)
+	PruneLeftover(ctx context.Context, release helmdeployer.Leftover, uninstall func(context.Context) error) error
+}
+
+// Leftovers lists the releases that garbage collection keeps, and prunes those that the hub requests.
+type Leftovers struct {
+	Deployer Deployer
+	Bundles  Bundles
+	// Wake starts a garbage collection, and Changed a status report. Neither may block.
+	Wake, Changed func()
+
+	mu      sync.Mutex
+	request string
+	status  *fleet.AgentLeftovers
+	bundles []string
+	// failures holds the errors of the current request by ID. Retrying would repeat hooks, so it takes a new request.
+	failures map[string]string
+}
+
+// Status returns the value of status.agent.leftovers.
+func (l *Leftovers) Status() *fleet.AgentLeftovers {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.status
+}
+
+// Request receives names.PruneAnnotation with every heartbeat. It also notices bundles that have taken over a leftover.
+func (l *Leftovers) Request(request string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if request != l.request {
+		l.request, l.failures = request, map[string]string{}
+		l.Wake()
+	} else if unknown, ok := l.Bundles.Unknown(l.bundles); ok && len(unknown) < len(l.bundles) {
+		l.Wake()
+	}
+}
+
+// sync updates the list from the releases whose bundles the hub does not have. It returns those that were not pruned.
+func (l *Leftovers) sync(ctx context.Context, orphans []helmdeployer.Deployed) (remaining []helmdeployer.Deployed, err error) {
+	var origin string
+	if len(orphans) > 0 {
+		if origin, err = l.Bundles.CurrentOrigin(ctx); err != nil {
+			return orphans, err
+		}
+	}
+	var sealed, unsealed []helmdeployer.Leftover
+	for i, release := range orphans {
+		leftover, err := l.Deployer.Leftover(ctx, release, origin)
+		switch {
+		case err != nil:
+			return append(remaining, orphans[i:]...), err
+		case leftover == nil:
+		case l.prune(ctx, *leftover, origin):
+			continue
+		case leftover.Sealed:
+			sealed = append(sealed, *leftover)
+		default:
+			unsealed = append(unsealed, *leftover)
+		}
+		remaining = append(remaining, release)
+	}
+	l.publish(append(sealed, unsealed...)) // anyone who can write Secrets could fill the list with unsealed ones
+	return remaining, nil
+}
+
+// prune uninstalls a leftover if that is requested, and reports whether it did.
+func (l *Leftovers) prune(ctx context.Context, leftover helmdeployer.Leftover, origin string) bool {
+	l.mu.Lock()
+	due := slices.Contains(strings.Fields(l.request), leftover.ID) && l.failures[leftover.ID] == ""
+	l.mu.Unlock()
+	if !due {
+		return false
+	}
+	log := logrus.WithField("release", leftover.Namespace+"/"+leftover.Name)
+	err := l.Bundles.PruneLeftover(ctx, leftover, func(ctx context.Context) error { return l.Deployer.PruneLeftover(ctx, leftover, origin) })
+	if err == nil {
+		log.Info("Pruned a leftover release")
+		return true
+	}
+	log.Warnf("Failed to prune a leftover release: %v", err)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.failures[leftover.ID] = safetext.Printable(err.Error(), maxError)
+	return false
+}
+
+func (l *Leftovers) publish(leftovers []helmdeployer.Leftover) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var status *fleet.AgentLeftovers
+	if len(leftovers) > 0 || l.request != "" { // the requester must be able to tell "none" from "not listed yet"
+		status = &fleet.AgentLeftovers{Count: len(leftovers)}
+	}
+	l.bundles = nil
+	for i, r := range leftovers {
+		l.bundles = append(l.bundles, r.BundleID)
+		if i < maxListed {
+			status.Releases = append(status.Releases, fleet.LeftoverRelease{
+				ID: r.ID, Namespace: r.Namespace, Name: r.Name, Bundle: safetext.Printable(r.BundleID, maxName),
+				Sealed: r.Sealed, KeepResources: r.KeepResources, Error: l.failures[r.ID],
+			})
+		}
+	}
+	if !reflect.DeepEqual(status, l.status) {
+		l.status = status
+		l.Changed()
+	}
+}

@@ -1,0 +1,51 @@
+package gc
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/rancher/fleet/pkg/helmdeployer"
+)
+
+// allLeftovers treats every release as a leftover, of which only "last" is sealed.
+type allLeftovers struct {
+	Deployer
+}
+
+func (allLeftovers) Leftover(_ context.Context, of helmdeployer.Deployed, _ string) (*helmdeployer.Leftover, error) {
+	return &helmdeployer.Leftover{Deployed: of, ID: "id-" + of.Name, Sealed: of.Name == "last"}, nil
+}
+
+type countedPrunes struct{ attempts int }
+
+func (*countedPrunes) Unknown(names []string) ([]string, bool)       { return names, true }
+func (*countedPrunes) CurrentOrigin(context.Context) (string, error) { return "new", nil }
+func (c *countedPrunes) PruneLeftover(context.Context, helmdeployer.Leftover, func(context.Context) error) error {
+	c.attempts++
+	return errors.New("the hook failed")
+}
+
+func TestFailedPruneIsReportedAndTriedOncePerRequest(t *testing.T) {
+	var releases []helmdeployer.Deployed
+	for i := range maxListed {
+		releases = append(releases, helmdeployer.Deployed{Name: strconv.Itoa(i)})
+	}
+	releases = append(releases, helmdeployer.Deployed{Name: "last"})
+	bundles, reports := &countedPrunes{}, 0
+	l := &Leftovers{Deployer: allLeftovers{}, Bundles: bundles, Wake: func() {}, Changed: func() { reports++ }}
+	for _, request := range []string{"", "1 id-last", "1 id-last", "2 id-last"} {
+		l.Request(request)
+		_, err := l.sync(t.Context(), releases)
+		require.NoError(t, err)
+	}
+	assert.Equal(t, 2, bundles.attempts)
+	assert.Equal(t, 2, reports)
+	assert.Equal(t, maxListed+1, l.Status().Count)
+	require.Len(t, l.Status().Releases, maxListed)
+	assert.Equal(t, "the hook failed", l.Status().Releases[0].Error, "sealed releases come first")
+}

@@ -1,0 +1,61 @@
+package helmdeployer
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"helm.sh/helm/v3/pkg/release"
+)
+
+func TestPruneLeftover(t *testing.T) {
+	for name, test := range map[string]struct {
+		unsealed, keep, takenOver, edited bool
+	}{
+		"sealed": {}, "unsealed": {unsealed: true}, "keepResources": {keep: true},
+		"taken over after the preview": {takenOver: true}, "edited after the preview": {edited: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w, ctx := newWorld(t), t.Context()
+			job := raw("app", configMap("a", "one"))
+			job.Origin, job.Options.KeepResources = "old", test.keep
+			for _, job := range []Job{job, raw("other", configMap("b", "one"))} {
+				_, err := w.deployer().Deploy(ctx, job)
+				require.NoError(t, err)
+			}
+			edit := func(r *release.Release) {
+				steal(r)
+				r.Manifest = configMap("a", "one") + "\n---\n" + configMap("b", "one")
+			}
+			if test.unsealed {
+				w.forge("app", 1, edit)
+			}
+			d := w.deployer()
+			listed, err := d.List(ctx)
+			require.NoError(t, err)
+			own, err := d.Leftover(ctx, listed[0], "old")
+			require.NoError(t, err)
+			assert.Equal(t, test.unsealed, own != nil, "a sealed release of this Cluster is uninstalled automatically")
+			leftover, err := d.Leftover(ctx, listed[0], "new")
+			require.NoError(t, err)
+			require.NotNil(t, leftover)
+			assert.Equal(t, !test.unsealed, leftover.Sealed)
+
+			if test.takenOver {
+				require.NoError(t, d.Inherit(ctx, ownerOf("app"), "new"))
+			} else if test.edited {
+				w.forge("app", 1, edit)
+			}
+			changed := test.takenOver || test.edited
+			if err := d.PruneLeftover(ctx, *leftover, "new"); changed {
+				require.ErrorContains(t, err, "changed after the preview")
+			} else {
+				require.NoError(t, err)
+			}
+			assert.Equal(t, changed || test.keep, w.has("ConfigMap", appNamespace, "a"))
+			assert.Equal(t, changed, w.has("Secret", appNamespace, "sh.helm.release.v1.app.v1"))
+			assert.True(t, w.has("ConfigMap", appNamespace, "b"), "another release owns it")
+			assert.False(t, w.stolen())
+		})
+	}
+}
