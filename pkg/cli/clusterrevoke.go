@@ -35,7 +35,8 @@ func revokeCommand() *cli.Command {
 		ArgsUsage: "NAME",
 		Description: "Sets spec.revoked on the Cluster and waits until the hub has revoked the agent's credentials and permissions.\n" +
 			"Workloads keep running. Open BundleDeployment watches continue until they time out. --cut-watches closes them for\n" +
-			"all agents by updating the CRD's description; agents that still have access reconnect.\n\n" +
+			"all agents by updating the CRD's description; agents that still have access reconnect.\n" +
+			"The cluster stays revoked until it is readmitted, even if its Cluster is recreated or moved.\n\n" +
 			"Examples:\n\n" +
 			"   fleet cluster revoke edge-1 -n fleet-default --cut-watches",
 		Flags: append(revokeFlags(),
@@ -156,7 +157,7 @@ func notRevoked(c *fleet.Cluster, revoked bool) string {
 func intention(c *cli.Context, cluster *fleet.Cluster, revoked bool) string {
 	switch {
 	case revoked && cluster.DeletionTimestamp != nil:
-		return "its agent has lost its access to the hub; the Cluster is being deleted, after which it can register again"
+		return "its agent has lost its access to the hub; the Cluster is being deleted, and stays revoked if it is recreated"
 	case revoked && c.Bool(flagCutWatches):
 		return "its agent has lost its access to the hub; all watches on BundleDeployments were closed"
 	case revoked:

@@ -149,7 +149,7 @@ func TestAClusterThatIsBeingDeletedIsRevokedAndMayBeGoneThen(t *testing.T) {
 	code, out, errOut := typed("cluster", "revoke", "edge-1")
 	require.Zero(t, code, errOut)
 	assert.True(t, ordered)
-	assert.Contains(t, out, "fleet-default/edge-1: its agent has lost its access to the hub; the Cluster is being deleted, after which it can register again")
+	assert.Contains(t, out, "fleet-default/edge-1: its agent has lost its access to the hub; the Cluster is being deleted, and stays revoked if it is recreated")
 }
 
 func TestOrdersWithoutSenseAreRefused(t *testing.T) {

@@ -27,6 +27,7 @@ import (
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/kube/clientfactory"
 	"github.com/rancher/fleet/pkg/kube/process"
+	"github.com/rancher/fleet/pkg/kube/revocation"
 	"github.com/rancher/fleet/pkg/names"
 )
 
@@ -121,18 +122,23 @@ func registerClusters(ctx context.Context, p parts) []func(context.Context) {
 	presence := process.NewAPIMonitor(clock, func() time.Duration { return heartbeat.Pace(p.source.Get()) },
 		process.ProbeLease(hub.Clients, p.options.Election.Namespace, p.options.Election.Name))
 
+	revocations := revocation.NewStore(secrets, clusters, p.options.Names.System)
+	revocations.Watch(ctx)
 	cluster.Register(ctx, cluster.Deps{
-		Clusters: clusters, Registrations: requests, Tokens: tokens, Bundles: bundles, Namespaces: hub.Core.Namespace(),
+		Revocations: revocations,
+		Clusters:    clusters, Registrations: requests, Tokens: tokens, Bundles: bundles, Namespaces: hub.Core.Namespace(),
 		Deployments: hub.Fleet.BundleDeployment(), Config: p.source, Announcement: p.firstAnnouncement,
 		ClusterDefinition: kube.DefinitionOf(hub.Dynamic, names.ClusterDefinition), BundleDefinition: kube.DefinitionOf(hub.Dynamic, names.BundleDefinition),
 		Accounts: accounts, Leases: hub.Coordination.Lease(), Names: p.options.Names, Clock: clock,
 	})
 	imports := clusterimport.Register(ctx, clusterimport.Deps{
-		Clusters: clusters, Tokens: tokens, Bundles: bundles, Secrets: secrets, Accounts: accounts, Clients: hub.Clients,
+		Revocations: revocations,
+		Clusters:    clusters, Tokens: tokens, Bundles: bundles, Secrets: secrets, Accounts: accounts, Clients: hub.Clients,
 		Config: p.source, Settings: p.settings, Names: p.options.Names, Clock: clock, HubUID: p.hubUID,
 		Ended: p.metrics.ImportEnded, UserAgent: hub.Config.UserAgent, Presence: presence, Identity: p.identity,
 	})
 	waiting := clusterregistration.Register(ctx, clusterregistration.Deps{
+		Revocations:   revocations,
 		Registrations: requests, Clusters: clusters, Tokens: tokens, Accounts: accounts, Secrets: secrets, Namespaces: hub.Core.Namespace(),
 		Roles: hub.RBAC.Role(), RoleBindings: hub.RBAC.RoleBinding(), Clients: hub.Clients, Apply: hub.Apply,
 		Config: p.source, Names: p.options.Names, Clock: clock, HubUID: p.hubUID, Provenance: p.proof,

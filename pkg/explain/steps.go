@@ -32,7 +32,7 @@ func (v *view) placeStep() Step {
 		step.State, step.Detail = Ahead, "the hub creates the Cluster and its namespace when it grants a request"
 	case v.Cluster.DeletionTimestamp != nil:
 		step.Since, step.Reason, step.Detail = timeOf(*v.Cluster.DeletionTimestamp), "Leaving", "the Cluster is being deleted"
-		if isFalse(c) && c.Message != "" {
+		if c != nil && !isTrue(c) && c.Message != "" {
 			step.Detail = c.Message
 		}
 	case isFalse(c):

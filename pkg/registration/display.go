@@ -11,7 +11,7 @@ const DisplayWaitCheckIn = "WaitCheckIn"
 // AwaitCheckIn has the display say that the agent has not shown up yet, where nothing else is displayed.
 func AwaitCheckIn(status *fleet.ClusterStatus) {
 	if status.Display.State == "" && status.Agent.LastSeen.IsZero() && !conditions.IsTrue(status.Conditions, fleet.ClusterConditionAgentConnected) {
-		status.Display.State = DisplayWaitCheckIn
+		status.Display.State, status.Display.Transitioning = DisplayWaitCheckIn, true
 	}
 }
 
@@ -19,6 +19,6 @@ func AwaitCheckIn(status *fleet.ClusterStatus) {
 // connected, so that the display costs no write of its own.
 func CheckedIn(status *fleet.ClusterStatus) {
 	if status.Display.State == DisplayWaitCheckIn {
-		status.Display.State = ""
+		status.Display = fleet.ClusterDisplay{ReadyBundles: status.Display.ReadyBundles}
 	}
 }

@@ -19,8 +19,9 @@ type Parts struct {
 var Cluster = map[string]Parts{
 	"cluster": {
 		Owns: []string{"namespace", "conditions.Processed", "conditions.Revoked", "conditions.Unique"},
-		// Initial values for a new or readmitted Cluster, which has no heartbeat yet.
-		Shares: []string{"conditions.Registered", "conditions.AgentConnected", "conditions.CredentialValid", "display.state"},
+		// Initial values for a new or readmitted Cluster, which has no heartbeat yet, and the display during deletion.
+		Shares: []string{"conditions.Registered", "conditions.AgentConnected", "conditions.CredentialValid",
+			"display.state", "display.message", "display.error", "display.transitioning"},
 	},
 	"clusterimport": {
 		Owns: []string{
@@ -33,7 +34,7 @@ var Cluster = map[string]Parts{
 	"heartbeat": {
 		Owns: []string{"conditions.Registered", "conditions.AgentConnected", "conditions.CredentialValid", "identity", "credential.type", "credential.expires"},
 		// It clears WaitCheckIn on the first heartbeat, and shows the CA's expiry for Clusters without a kubeconfig.
-		Shares: []string{"display.state", "credential.hubCAExpires"},
+		Shares: []string{"display.state", "display.message", "display.error", "display.transitioning", "credential.hubCAExpires"},
 	},
 	"manageagent": {Owns: []string{"conditions.Reconciled", "conditions.AgentUpgraded"}},
 	"clusterstatus": {Owns: []string{

@@ -84,9 +84,9 @@ func TestACAOfAClustersSecretReplacesTheConfiguredOne(t *testing.T) {
 	missing.says(t, "HubUnreachable", own.URL(), unknownAuthority, "apiServerCA")
 	wrong.says(t, "HubUnreachable", b.front.URL(), unknownAuthority, "apiServerCA")
 	for _, c := range []*cluster{missing, wrong} {
-		_, err := c.AwaitCluster(until(t), c.workspace, c.name, "Registered=False WaitingForAgent", func(found *fleet.Cluster) bool {
+		_, err := c.AwaitCluster(until(t), c.workspace, c.name, "Registered=Unknown WaitingForAgent", func(found *fleet.Cluster) bool {
 			condition := stage.Condition(found.Status.Conditions, fleet.ClusterConditionRegistered)
-			return condition != nil && condition.Status == "False" && condition.Reason == "WaitingForAgent"
+			return condition != nil && condition.Status == "Unknown" && condition.Reason == "WaitingForAgent"
 		})
 		require.NoError(t, err)
 	}

@@ -39,11 +39,11 @@ func (h *handler) report(in *input, out outcome, res resources) error {
 		case out.removalPaused != nil:
 			h.setReady(status, metav1.ConditionFalse, reasonRemovalPaused, out.removalPaused.Error())
 		case ready && out.deferredRemovals > 0:
-			h.setReady(status, metav1.ConditionTrue, "", fmt.Sprintf("removal from %d cluster(s) is waiting for a Schedule window", out.deferredRemovals))
+			h.setReady(status, metav1.ConditionTrue, "", withOffline(fmt.Sprintf("removal from %d cluster(s) is waiting for a Schedule window", out.deferredRemovals), in.targets))
 		case ready:
-			h.setReady(status, metav1.ConditionTrue, "", "")
+			h.setReady(status, metav1.ConditionTrue, "", withOffline("", in.targets))
 		default:
-			h.setReady(status, metav1.ConditionFalse, "", text)
+			h.setReady(status, metav1.ConditionFalse, "", withOffline(text, in.targets))
 		}
 	}
 	changed := bundle.Status.DeepCopy()

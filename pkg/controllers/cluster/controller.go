@@ -19,6 +19,7 @@ import (
 	"github.com/rancher/fleet/pkg/config"
 	fleetv1 "github.com/rancher/fleet/pkg/generated/controllers/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/revocation"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -54,6 +55,8 @@ type Deps struct {
 	Clock                               clock.PassiveClock
 	// Announcement is set on a new Lease, which saves the announce controller a write. It may be nil.
 	Announcement func(*fleet.Cluster) string
+	// Revocations outlive their Clusters. It may be nil.
+	Revocations *revocation.Store
 }
 
 type handler struct {
@@ -91,6 +94,9 @@ func (h *handler) onChange(key string, cluster *fleet.Cluster) (*fleet.Cluster, 
 	if cluster == nil {
 		return nil, nil
 	}
+	if synced, err := h.syncRevocation(cluster); err != nil || !synced {
+		return cluster, err
+	}
 	if cluster.DeletionTimestamp != nil {
 		if err := h.finalize(cluster); err != nil {
 			return cluster, fmt.Errorf("deleting cluster %s: %w", key, err)
@@ -108,7 +114,10 @@ func (h *handler) onChange(key string, cluster *fleet.Cluster) (*fleet.Cluster, 
 	if err != nil {
 		return cluster, fmt.Errorf("cluster %s: %w", key, err)
 	}
-	return h.apply(cluster, decide(in))
+	if cluster, err = h.apply(cluster, decide(in)); err != nil {
+		return cluster, err
+	}
+	return cluster, h.forwardPrune(in)
 }
 
 func (h *handler) observe(cluster *fleet.Cluster) (input, error) {
@@ -237,6 +246,10 @@ func (h *handler) ensureLease(want *coordinationv1.Lease) error {
 
 func (h *handler) report(cluster *fleet.Cluster, d decision) error {
 	now := h.Clock.Now()
+	grace := registration.JoinGraceLeft(cluster, now)
+	if grace > 0 && !cluster.Spec.Revoked {
+		h.Clusters.EnqueueAfter(cluster.Namespace, cluster.Name, grace)
+	}
 	updated, err := kube.UpdateStatus(h.Clusters, cluster.Namespace, cluster.Name, kube.ClusterStatus, func(status *fleet.ClusterStatus) {
 		reportShared(status, d.sharers, now)
 		reportRevoked(status, cluster, d.left, now)
@@ -250,7 +263,7 @@ func (h *handler) report(cluster *fleet.Cluster, d decision) error {
 		}
 		status.Namespace = d.name
 		reportReadmitted(status, cluster, now)
-		expectAgent(status, now)
+		expectAgent(status, grace > 0, now)
 		registration.AwaitCheckIn(status)
 	})
 	if updated != nil {
@@ -259,11 +272,17 @@ func (h *handler) report(cluster *fleet.Cluster, d decision) error {
 	return err
 }
 
-// expectAgent says from the start what a Cluster waits for.
-func expectAgent(status *fleet.ClusterStatus, now time.Time) {
-	for _, kind := range []string{fleet.ClusterConditionRegistered, fleet.ClusterConditionAgentConnected} {
-		if conditions.GetCondition(status.Conditions, kind) == nil {
-			conditions.SetCondition(&status.Conditions, kind, metav1.ConditionFalse, reasonWaiting, "waiting for the agent's first heartbeat", now)
-		}
+// expectAgent reports that a Cluster waits for its agent. Registered is Unknown while the join proceeds normally.
+func expectAgent(status *fleet.ClusterStatus, joining bool, now time.Time) {
+	const message = "waiting for the agent's first heartbeat"
+	registered := metav1.ConditionFalse
+	if joining {
+		registered = metav1.ConditionUnknown
+	}
+	if have := conditions.GetCondition(status.Conditions, fleet.ClusterConditionRegistered); have == nil || have.Reason == reasonWaiting {
+		conditions.SetCondition(&status.Conditions, fleet.ClusterConditionRegistered, registered, reasonWaiting, message, now)
+	}
+	if conditions.GetCondition(status.Conditions, fleet.ClusterConditionAgentConnected) == nil {
+		conditions.SetCondition(&status.Conditions, fleet.ClusterConditionAgentConnected, metav1.ConditionFalse, reasonWaiting, message, now)
 	}
 }

@@ -160,7 +160,15 @@ func hasReason(cluster *fleet.Cluster, reason string) bool {
 func (h *handler) reportDeleting(cluster *fleet.Cluster, reason, waiting string) error {
 	now := h.Clock.Now()
 	_, err := kube.UpdateStatus(h.Clusters, cluster.Namespace, cluster.Name, kube.ClusterStatus, func(status *fleet.ClusterStatus) {
-		conditions.SetCondition(&status.Conditions, fleet.ClusterConditionProcessed, metav1.ConditionFalse, reason, waiting, now)
+		processed, failed := metav1.ConditionUnknown, reason != reasonLeaving
+		if failed { // Rancher shows Processed=False as an error
+			processed = metav1.ConditionFalse
+		}
+		conditions.SetCondition(&status.Conditions, fleet.ClusterConditionProcessed, processed, reason, waiting, now)
+		status.Display = fleet.ClusterDisplay{
+			ReadyBundles: status.Display.ReadyBundles, State: string(fleet.Pending), Error: failed, Transitioning: !failed,
+			Message: conditions.GetCondition(status.Conditions, fleet.ClusterConditionProcessed).Message,
+		}
 	})
 	return err
 }

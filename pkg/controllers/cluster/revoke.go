@@ -9,7 +9,9 @@ import (
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/revocation"
 	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/registration"
 )
 
 // Reasons of condition Revoked, and of those that follow from it.
@@ -19,6 +21,24 @@ const (
 	reasonReadmitted = "Readmitted"
 	reasonWaiting    = "WaitingForAgent"
 )
+
+// syncRevocation stores or lifts a Cluster's revocation, and revokes a new Cluster of a revoked cluster before anything is
+// created for it. The reconcile must stop unless it returns true.
+func (h *handler) syncRevocation(cluster *fleet.Cluster) (bool, error) {
+	if registration.IsManagedElsewhere(cluster) {
+		return true, nil
+	}
+	if cluster.DeletionTimestamp == nil && cluster.Status.Namespace == "" {
+		if revoked, err := h.Revocations.Inherit(cluster, revocation.Evidence{}); revoked || err != nil {
+			return false, err
+		}
+	}
+	synced, err := h.Revocations.Sync(cluster)
+	if err == nil && !synced {
+		h.Clusters.EnqueueAfter(cluster.Namespace, cluster.Name, time.Second)
+	}
+	return synced, err
+}
 
 // left is what is still there of what a revoked cluster was given. The controller of the requests takes it away: bindings
 // first, then accounts.

@@ -16,6 +16,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/kube/clientfactory"
+	"github.com/rancher/fleet/pkg/kube/revocation"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -186,6 +187,7 @@ func (h *handler) look(ctx context.Context, d *clientfactory.Downstream, f facts
 	if ns != nil {
 		s.namespace, s.mark = ns, markOf(ns.Annotations)
 	}
+	evidence := revocation.Evidence{ClusterUID: p.clusterUID, Owner: s.mark.owner.Cluster}
 	if s.mark, err = h.inherit(f, s.mark); err != nil {
 		return s, err
 	}
@@ -202,6 +204,9 @@ func (h *handler) look(ctx context.Context, d *clientfactory.Downstream, f facts
 		}
 	}
 	s.claim, err = decideClaim(f, me, p, s.mark, holder)
+	if err == nil && s.claim == take {
+		err = h.checkRevocation(f.cluster, evidence, holder)
+	}
 	return s, err
 }
 

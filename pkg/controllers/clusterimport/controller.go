@@ -18,6 +18,7 @@ import (
 	"github.com/rancher/fleet/pkg/hubidentity"
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/kube/process"
+	"github.com/rancher/fleet/pkg/kube/revocation"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -63,6 +64,8 @@ type Deps struct {
 	// Ended is told how each attempt at an import ended: "" for well, else the reason that condition Imported has. An attempt
 	// that waits for its token, that was overtaken, or that this hub cuts off, has no end. It may be left out.
 	Ended func(reason string)
+	// Revocations outlive their Clusters. It may be nil.
+	Revocations *revocation.Store
 }
 
 type handler struct {

@@ -14,6 +14,7 @@ import (
 	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/desired"
 	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/revocation"
 	"github.com/rancher/fleet/pkg/kube/satoken"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
@@ -67,6 +68,15 @@ func (h *handler) applyGrant(s *state, objs []runtime.Object) error {
 	r := s.request
 	h.Registrations.EnqueueAfter(r.Namespace, r.Name, sweep)
 	if s.pin != nil {
+		// A working Cluster must not be revoked because of what a request claims.
+		if !inUse(s.cluster) {
+			evidence := revocation.Evidence{Key: s.pin.Fingerprint, ClusterUID: s.pin.ClusterUID}
+			if inherited, err := h.Revocations.Inherit(s.cluster, evidence); err != nil {
+				return err
+			} else if inherited {
+				return h.reject(s, revoked(s.cluster))
+			}
+		}
 		if err := h.writePin(s.cluster, *s.pin); err != nil {
 			return err
 		}

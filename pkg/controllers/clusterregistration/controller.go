@@ -17,6 +17,7 @@ import (
 	fleetv1 "github.com/rancher/fleet/pkg/generated/controllers/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/kube/clientfactory"
+	"github.com/rancher/fleet/pkg/kube/revocation"
 	"github.com/rancher/fleet/pkg/names"
 )
 
@@ -54,6 +55,8 @@ type Deps struct {
 	HubUID string
 	// Provenance is what the hub knows of whether requests name their own token.
 	Provenance provenance
+	// Revocations outlive their Clusters. It may be nil.
+	Revocations *revocation.Store
 }
 
 type handler struct {

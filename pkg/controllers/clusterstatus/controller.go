@@ -104,6 +104,7 @@ func (h *handler) onChange(key string, c *fleet.Cluster) (*fleet.Cluster, error)
 		return c, err
 	}
 	counted, now := figuresOf(deployments), h.Clock.Now()
+	counted.health = healthOf(c)
 	if !counted.differ(&c.Status, now) {
 		h.due.Delete(key)
 		return c, nil
@@ -120,6 +121,7 @@ func (h *handler) onChange(key string, c *fleet.Cluster) (*fleet.Cluster, error)
 func (h *handler) rest(key string, c *fleet.Cluster, counted figures, now time.Time) time.Duration {
 	stage := gather
 	switch {
+	case counted.health.failed || c.Status.Display.Error: // errors are shown and cleared without waiting for the join
 	case c.Status.Agent.LastSeen.IsZero():
 		stage = joining
 	case counted.summary.DesiredReady == 0:

@@ -23,6 +23,7 @@ type figures struct {
 	resources fleet.ResourceCounts
 	gitRepos  apps
 	helmOps   apps
+	health    health
 }
 
 // apps counts the GitRepos or HelmOps of a cluster.
@@ -85,11 +86,12 @@ func (f figures) into(s *fleet.ClusterStatus, now time.Time) {
 	s.ReadyHelmOps, s.DesiredReadyHelmOps = f.helmOps.ready, f.helmOps.desired
 	s.Display.ReadyBundles = fmt.Sprintf("%d/%d", f.summary.Ready, f.summary.DesiredReady)
 	s.Display.State = string(summary.WorstOf(f.summary))
+	f.health.show(&s.Display)
 
 	if s.Agent.LastSeen.IsZero() {
 		s.Display.State = waitCheckIn
 		conditions.SetCondition(&s.Conditions, fleet.ClusterConditionReady, metav1.ConditionFalse, waitCheckIn,
-			"the agent has not reported yet; see the Registered condition", now)
+			cmp.Or(f.health.message, "the agent has not reported yet; see the Registered condition"), now)
 		return
 	}
 	status, reason := metav1.ConditionTrue, ""
@@ -97,5 +99,5 @@ func (f figures) into(s *fleet.ClusterStatus, now time.Time) {
 	if !ready {
 		status, reason = metav1.ConditionFalse, "BundlesNotReady"
 	}
-	conditions.SetCondition(&s.Conditions, fleet.ClusterConditionReady, status, reason, text, now)
+	conditions.SetCondition(&s.Conditions, fleet.ClusterConditionReady, status, reason, f.health.readyMessage(text, s.Agent.Leftovers), now)
 }

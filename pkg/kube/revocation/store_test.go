@@ -1,0 +1,107 @@
+package revocation
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/controllers/controllertest"
+	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/registration"
+)
+
+type fixture struct {
+	*Store
+	secrets  *controllertest.Controller[*corev1.Secret, *corev1.SecretList]
+	clusters *controllertest.Controller[*fleet.Cluster, *fleet.ClusterList]
+}
+
+// newFixture has the revocation of a deleted Cluster a/edge.
+func newFixture(t *testing.T) fixture {
+	f := fixture{
+		secrets:  controllertest.New[*corev1.Secret, *corev1.SecretList]("", "secrets"),
+		clusters: controllertest.New[*fleet.Cluster, *fleet.ClusterList]("fleet.cattle.io", "clusters"),
+	}
+	f.Store = NewStore(f.secrets, f.clusters, "system")
+	c := f.cluster("a", "old", "kubeconfig")
+	c.Spec.Revoked, c.Spec.ClientID, c.Labels = true, "client", map[string]string{rancherIDLabel: "c-1"}
+	c.Annotations = map[string]string{
+		names.IdentityAnnotation: registration.Pin{Fingerprint: "key", ClusterUID: "real"}.Annotation(), names.PlaceAnnotation: "2 revoked",
+	}
+	f.sync(t, c)
+	return f
+}
+
+func (f fixture) cluster(workspace, uid, kubeconfig string) *fleet.Cluster {
+	f.secrets.Add(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: workspace, Name: uid}, Data: map[string][]byte{names.KubeconfigKey: []byte(kubeconfig)}})
+	return &fleet.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: workspace, Name: "edge", UID: types.UID(uid)}, Spec: fleet.ClusterSpec{KubeConfigSecret: uid}}
+}
+
+func (f fixture) sync(t *testing.T, c *fleet.Cluster) {
+	t.Helper()
+	_, err := f.Sync(c)
+	require.NoError(t, err)
+	f.secrets.Sync()
+	synced, err := f.Sync(c)
+	require.NoError(t, err)
+	require.True(t, synced)
+}
+
+func (f fixture) inherit(t *testing.T, c *fleet.Cluster, e Evidence) *fleet.Cluster {
+	t.Helper()
+	f.clusters.Add(c)
+	_, err := f.Inherit(f.clusters.Live(c.Namespace, c.Name), e)
+	require.NoError(t, err)
+	f.secrets.Sync()
+	return f.clusters.Live(c.Namespace, c.Name)
+}
+
+func TestOnlyProofOfAccessCrossesWorkspaces(t *testing.T) {
+	for name, test := range map[string]struct {
+		kubeconfig, clientID, rancherID string
+		evidence                        Evidence
+		here, elsewhere                 bool
+	}{
+		"only the name":          {kubeconfig: "other", evidence: Evidence{ClusterUID: "other"}},
+		"client ID":              {clientID: "client", here: true},
+		"Rancher ID":             {rancherID: "c-1", here: true},
+		"key":                    {evidence: Evidence{Key: "key"}, here: true},
+		"cluster UID":            {evidence: Evidence{ClusterUID: "real"}, here: true},
+		"kubeconfig":             {kubeconfig: "kubeconfig", here: true, elsewhere: true},
+		"owner":                  {evidence: Evidence{ClusterUID: "real", Owner: "old"}, here: true, elsewhere: true},
+		"owner, another cluster": {evidence: Evidence{ClusterUID: "other", Owner: "old"}},
+	} {
+		for workspace, want := range map[string]bool{"a": test.here, "b": test.elsewhere} {
+			t.Run(name+" in "+workspace, func(t *testing.T) {
+				f := newFixture(t)
+				c := f.cluster(workspace, "new", test.kubeconfig)
+				c.Spec.ClientID, c.Labels = test.clientID, map[string]string{rancherIDLabel: test.rancherID}
+				c = f.inherit(t, c, test.evidence)
+				assert.Equal(t, want, c.Spec.Revoked)
+
+				c.Spec.Revoked, c.Annotations = false, map[string]string{names.PlaceAnnotation: "0 revoked"}
+				f.sync(t, c)
+				assert.Equal(t, want, f.secrets.Live("system", names.RevocationSecret("old")) == nil, "readmitting lifts only a revocation that applies")
+			})
+		}
+	}
+}
+
+func TestRecreatedClusterReusesNoRevokedNamespace(t *testing.T) {
+	f := newFixture(t)
+	assert.Equal(t, "2 revoked", f.inherit(t, f.cluster("a", "new", "kubeconfig"), Evidence{}).Annotations[names.PlaceAnnotation])
+}
+
+func TestSecretInAWorkspaceRevokesNothing(t *testing.T) {
+	f := newFixture(t)
+	secret := f.secrets.Live("system", names.RevocationSecret("old")).DeepCopy()
+	f.secrets.Remove("system", secret.Name)
+	secret.Namespace = "b"
+	f.secrets.Add(secret)
+	assert.False(t, f.inherit(t, f.cluster("a", "new", "kubeconfig"), Evidence{}).Spec.Revoked)
+}

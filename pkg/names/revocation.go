@@ -1,0 +1,7 @@
+package names
+
+// RevocationSecretType is the type of the Secrets, in the hub's namespace, that keep a revocation until readmission.
+const RevocationSecretType = Prefix + "revocation"
+
+// RevocationSecret names the Secret of the revocation that began with the Cluster of this UID.
+func RevocationSecret(clusterUID string) string { return "fleet-revocation-" + clusterUID }
