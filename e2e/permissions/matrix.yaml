@@ -208,8 +208,7 @@ rules:
       - get customresourcedefinitions.apiextensions.k8s.io gitrepos.fleet.cattle.io,helmops.fleet.cattle.io
       - get,list,watch configmaps
       - create leases.coordination.k8s.io
-      - get,update leases.coordination.k8s.io fleet-gitops-leader-election-shard
-      - get,update leases.coordination.k8s.io fleet-helmops-leader-election-shard
+      - get,update leases.coordination.k8s.io fleet-gitops-leader-election-shard,fleet-helmops-leader-election-shard
 
 requests:
   # The import account: it asks, and looks at what it asked for.
