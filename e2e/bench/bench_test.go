@@ -2,8 +2,8 @@ package bench
 
 import (
 	"os"
-	"path/filepath"
 	"runtime"
+	"strings"
 	"testing"
 	"time"
 
@@ -69,16 +69,38 @@ func TestMetricsAreAddedUp(t *testing.T) {
 }
 
 func TestSectionsAreReplacedAndOthersStay(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "RESULTS.md")
-	for _, section := range [][2]string{{"join", "old"}, {"fanout", "other"}, {"join", "\nnew\n"}} {
-		require.NoError(t, UpdateSection(path, section[0], section[1]))
-	}
-	content, err := os.ReadFile(path)
+	page, err := ReplaceSection("intro\n<!-- a:begin -->\nold\n<!-- a:end -->\nrest\n", "a", "\nnew\n")
 	require.NoError(t, err)
-	require.Equal(t, "<!-- join:begin -->\nnew\n<!-- join:end -->\n\n<!-- fanout:begin -->\nother\n<!-- fanout:end -->\n", string(content))
+	require.Equal(t, "intro\n<!-- a:begin -->\nnew\n<!-- a:end -->\nrest\n", page)
 
-	require.NoError(t, os.WriteFile(path, []byte("<!-- join:begin -->\nby hand"), 0o600))
-	require.ErrorContains(t, UpdateSection(path, "join", "new"), "join:end")
+	_, err = ReplaceSection("<!-- a:begin -->\nedited", "a", "new")
+	require.ErrorContains(t, err, "a:end")
+}
+
+type secondsReport struct {
+	Head
+	Runs []float64
+	Load float64
+}
+
+func (r secondsReport) Results() []Result {
+	return ResultsOf(r.Runs, func(float64) float64 { return r.Load }, []Measure[float64]{
+		{Name: "time, s", Of: func(s float64) float64 { return s }, Budget: AtMost(2)},
+	})
+}
+
+func TestTablesShowTheBaselineAndOtherLoad(t *testing.T) {
+	compared, err := Compare[secondsReport]("a", []byte(`{"command": "run a", "machine": {"commit": "new"}, "runs": [1, 3, 4],
+		"baseline": {"machine": {"commit": "old"}, "runs": [5], "load": 1.2}}`))
+	require.NoError(t, err)
+	alone, err := Compare[secondsReport]("b", []byte(`{"runs": [1]}`))
+	require.NoError(t, err)
+	var out strings.Builder
+	ResultsTable(&out, compared, alone)
+	MethodTable(&out, compared, alone)
+	require.Contains(t, out.String(), "| a | time, s | 3.00 (1.00–4.00) | 5.00 | at most 2.00 | missed by 50 % |\n| b | time, s | 1.00 |  | at most 2.00 | met |")
+	require.Regexp(t, "`run a` .* new . old .*1.20, not idle", out.String())
+	require.Equal(t, 1, strings.Count(out.String(), "not idle"))
 }
 
 func TestVerdictsAreOnTheMedian(t *testing.T) {

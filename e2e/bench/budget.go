@@ -1,9 +1,6 @@
 package bench
 
-import (
-	"fmt"
-	"io"
-)
+import "fmt"
 
 // Budget is what a figure has to reach. No test fails over it: a figure depends on the machine.
 type Budget struct {
@@ -38,25 +35,5 @@ func (b Budget) Verdict(s Spread) string {
 // AtMost returns an upper limit.
 func AtMost(value float64) *Budget { return &Budget{Value: value} }
 
-// Measure is one row of a BudgetTable. Its Budget is optional.
-type Measure[R any] struct {
-	Name   string
-	Of     func(R) float64
-	Budget *Budget
-}
-
-// BudgetTable prints the median of each measure over the runs, and whether it meets its budget.
-func BudgetTable[R any](out io.Writer, title string, runs []R, measures []Measure[R]) {
-	Table(out, title, "figure", fmt.Sprintf("%d runs", len(runs)), "budget", "verdict")
-	for _, measure := range measures {
-		values := make([]float64, len(runs))
-		for i, run := range runs {
-			values[i] = measure.Of(run)
-		}
-		spread, budget, verdict := SpreadOf(values), "", ""
-		if measure.Budget != nil {
-			budget, verdict = measure.Budget.String(), measure.Budget.Verdict(spread)
-		}
-		Row(out, measure.Name, spread.Text(len(runs)), budget, verdict)
-	}
-}
+// AtLeast returns a lower limit.
+func AtLeast(value float64) *Budget { return &Budget{Value: value, AtLeast: true} }

@@ -44,11 +44,15 @@ type Figure[R any] struct {
 func Figures[R any](list []Figure[R], runs []R) map[string]Spread {
 	out := map[string]Spread{}
 	for _, f := range list {
-		values := make([]float64, len(runs))
-		for i, run := range runs {
-			values[i] = f.Of(run)
-		}
-		out[f.Key] = SpreadOf(values)
+		out[f.Key] = spreadOver(runs, f.Of)
 	}
 	return out
+}
+
+func spreadOver[R any](runs []R, of func(R) float64) Spread {
+	values := make([]float64, len(runs))
+	for i, run := range runs {
+		values[i] = of(run)
+	}
+	return SpreadOf(values)
 }

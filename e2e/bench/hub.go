@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,6 +37,8 @@ const (
 type HubOptions struct {
 	// Root of the repository.
 	Root string
+	// Source is the tree whose charts are installed; Root if empty.
+	Source string
 	// Version is the Kubernetes line; the lab's default if empty.
 	Version string
 	// Program is the product; the one of scripts/build if empty.
@@ -91,7 +94,7 @@ func RaiseHub(ctx context.Context, o HubOptions) (*Hub, error) {
 // furnish puts the product onto the control plane.
 func (h *Hub) furnish(ctx context.Context, o HubOptions) error {
 	var err error
-	if h.Stage, err = stage.New(o.Root, h.plane); err != nil {
+	if h.Stage, err = stage.New(cmp.Or(o.Source, o.Root), h.plane); err != nil {
 		return err
 	}
 	h.Stage.Program, h.Stage.Env = o.Program, o.ControllerEnv

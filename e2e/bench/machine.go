@@ -29,6 +29,11 @@ type Machine struct {
 	Commit string `json:"commit"`
 }
 
+// String describes the hardware and the software around the product.
+func (m Machine) String() string {
+	return fmt.Sprintf("%s, %d cores, %.0f GB; Linux %s, %s, %s", m.CPU, m.Cores, m.MemoryGB, m.Kernel, m.Go, m.Kubernetes)
+}
+
 // ThisMachine describes the machine, the product's binary and the lab's Kubernetes of a line.
 func ThisMachine(ctx context.Context, root, program, version string) (Machine, error) {
 	m := Machine{Cores: runtime.NumCPU(), Go: runtime.Version(), CPU: "unknown"}
@@ -79,7 +84,7 @@ func commitOf(ctx context.Context, root string) string {
 		return "unknown"
 	}
 	// What an earlier run has recorded does not change what is measured.
-	if changes, err := output(ctx, root, "git", "status", "--porcelain", "--", ".", ":!bench"); err != nil || changes != "" {
+	if changes, err := output(ctx, root, "git", "status", "--porcelain", "--", ".", ":!bench", ":!docs"); err != nil || changes != "" {
 		commit += "-dirty"
 	}
 	return commit

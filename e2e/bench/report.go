@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"strings"
@@ -15,18 +16,17 @@ type Head struct {
 	Date    time.Time `json:"date"`
 	Command string    `json:"command"`
 	Machine Machine   `json:"machine"`
+	// Baseline is the report of the commit that was measured for comparison.
+	Baseline json.RawMessage `json:"baseline,omitempty"`
 }
 
-// Markdown is the head for people. others is how many cores were busy with other things at most.
-func (h Head) Markdown(out io.Writer, title string, others float64) {
-	m := h.Machine
-	fmt.Fprintf(out, "## %s\n\n%s, commit %s, by `%s`.\n\n", title, h.Date.Format(time.DateOnly), m.Commit, h.Command)
-	fmt.Fprintf(out, "%s, %d cores, %.0f GB; Linux %s, %s; %s; %s.\n\n", m.CPU, m.Cores, m.MemoryGB, m.Kernel, m.Go, m.Kubernetes, m.Product)
-	fmt.Fprintln(out, "Figures are the median of the runs, in brackets the lowest and the highest. A verdict is on the median.")
-	if others > QuietMachine {
-		fmt.Fprintf(out, "\n**The machine was not idle: up to %s of its %d cores were busy with other things. Rates and durations are worse than "+
-			"they would be; requests are not affected much.**\n", Number(others), m.Cores)
-	}
+// Header returns the head of the report that embeds it.
+func (h Head) Header() Head { return h }
+
+// Report is the content of a benchmark's JSON file.
+type Report interface {
+	Header() Head
+	Results() []Result
 }
 
 // Warning says that the figures of a run are not those of this machine; it is empty where they are.
@@ -38,9 +38,8 @@ func Warning(others float64) string {
 		others, QuietMachine)
 }
 
-// Table begins a table under a title.
-func Table(out io.Writer, title string, columns ...string) {
-	fmt.Fprintf(out, "\n### %s\n\n", title)
+// Table begins a table.
+func Table(out io.Writer, columns ...string) {
 	Row(out, columns...)
 	fmt.Fprintln(out, strings.Repeat("|---", len(columns))+"|")
 }

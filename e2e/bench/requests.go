@@ -2,8 +2,6 @@ package bench
 
 import (
 	"cmp"
-	"fmt"
-	"io"
 	"net/http"
 	"slices"
 
@@ -80,12 +78,4 @@ func ClientOf(key count.Key) string {
 		return "kube-controller-manager"
 	}
 	return key.UserAgent
-}
-
-// LinesTable writes the lines under a title; per says of what there are so many.
-func LinesTable(out io.Writer, title, per string, lines []Line) {
-	Table(out, title, "by", "verb", "resource", "per "+per, "of them failed")
-	for _, line := range lines {
-		Row(out, line.UserAgent, line.Verb, line.Resource, fmt.Sprintf("%.2f", line.Per), fmt.Sprint(line.Failed))
-	}
 }

@@ -2,56 +2,111 @@ package bench
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
+	"io"
 	"os"
+	"slices"
 	"strings"
 )
 
-// WriteJSON writes figures for programs.
+// Result is one row of the results table.
+type Result struct {
+	Name string
+	Spread
+	Runs int
+	// Budget is the target, if there is one.
+	Budget *Budget
+	// OtherLoad is the most cores that other programs used during a run.
+	OtherLoad float64
+}
+
+// Measure defines a Result for runs of type R.
+type Measure[R any] struct {
+	Name   string
+	Of     func(R) float64
+	Budget *Budget
+}
+
+// ResultsOf applies the measures to the runs.
+func ResultsOf[R any](runs []R, otherLoad func(R) float64, measures []Measure[R]) []Result {
+	results := make([]Result, len(measures))
+	for i, m := range measures {
+		results[i] = Result{Name: m.Name, Spread: spreadOver(runs, m.Of), Runs: len(runs), Budget: m.Budget, OtherLoad: spreadOver(runs, otherLoad).Max}
+	}
+	return results
+}
+
+// Comparison is a report's results next to those of its baseline, which may be empty.
+type Comparison struct {
+	Benchmark         string
+	Head              Head
+	Results, Baseline []Result
+	BaselineCommit    string
+}
+
+// Compare decodes a report of type R and its baseline.
+func Compare[R Report](benchmark string, content []byte) (Comparison, error) {
+	var report, baseline R
+	if err := json.Unmarshal(content, &report); err != nil {
+		return Comparison{}, fmt.Errorf("results of %s: %w", benchmark, err)
+	}
+	c := Comparison{Benchmark: benchmark, Head: report.Header(), Results: report.Results()}
+	if c.Head.Baseline == nil {
+		return c, nil
+	}
+	if err := json.Unmarshal(c.Head.Baseline, &baseline); err != nil {
+		return c, fmt.Errorf("baseline of %s: %w", benchmark, err)
+	}
+	c.Baseline, c.BaselineCommit = baseline.Results(), baseline.Header().Machine.Commit
+	return c, nil
+}
+
+// ResultsTable writes one row for each result.
+func ResultsTable(out io.Writer, comparisons ...Comparison) {
+	Table(out, "benchmark", "measure", "result", "baseline", "target", "verdict")
+	for _, c := range comparisons {
+		for _, r := range c.Results {
+			var baseline, target, verdict string
+			if i := slices.IndexFunc(c.Baseline, func(b Result) bool { return b.Name == r.Name }); i >= 0 {
+				baseline = c.Baseline[i].Text(c.Baseline[i].Runs)
+			}
+			if r.Budget != nil {
+				target, verdict = r.Budget.String(), r.Budget.Verdict(r.Spread)
+			}
+			Row(out, c.Benchmark, r.Name, r.Text(r.Runs), baseline, target, verdict)
+		}
+	}
+}
+
+// MethodTable writes how each benchmark was run.
+func MethodTable(out io.Writer, comparisons ...Comparison) {
+	Table(out, "benchmark", "command", "date", "commit", "baseline", "machine", "other load, cores")
+	for _, c := range comparisons {
+		most := spreadOver(slices.Concat(c.Results, c.Baseline), func(r Result) float64 { return r.OtherLoad }).Max
+		load := Number(most)
+		if most > QuietMachine {
+			load = "**" + load + ", not idle**"
+		}
+		Row(out, c.Benchmark, "`"+c.Head.Command+"`", c.Head.Date.Format("2006-01-02"), c.Head.Machine.Commit, c.BaselineCommit, c.Head.Machine.String(), load)
+	}
+}
+
+// WriteJSON writes a report.
 func WriteJSON(path string, report any) error {
 	content, err := json.MarshalIndent(report, "", " ")
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
-	if err := os.WriteFile(path, append(content, '\n'), 0o644); err != nil {
-		return fmt.Errorf("figures: %w", err)
-	}
-	return nil
+	return os.WriteFile(path, append(content, '\n'), 0o644)
 }
 
-// UpdateSection replaces one benchmark's part of a file of results. Other parts stay; a part that is new, or a file that
-// is not there yet, is made.
-func UpdateSection(path, name, text string) error {
-	old, err := os.ReadFile(path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("results: %w", err)
-	}
-	content, err := replaceSection(string(old), name, text)
-	if err != nil {
-		return fmt.Errorf("%s: %w", path, err)
-	}
-	if err := os.WriteFile(path, []byte(content), 0o644); err != nil {
-		return fmt.Errorf("results: %w", err)
-	}
-	return nil
-}
-
-// replaceSection puts the text between the markers of a section.
-func replaceSection(content, name, text string) (string, error) {
+// ReplaceSection replaces the text between the markers of a generated section.
+func ReplaceSection(content, name, text string) (string, error) {
 	begin, end := "<!-- "+name+":begin -->", "<!-- "+name+":end -->"
-	section := begin + "\n" + strings.Trim(text, "\n") + "\n" + end
-	before, rest, found := strings.Cut(content, begin)
+	before, rest, _ := strings.Cut(content, begin)
+	_, after, found := strings.Cut(rest, end)
 	if !found {
-		if content != "" {
-			content = strings.TrimRight(content, "\n") + "\n\n"
-		}
-		return content + section + "\n", nil
+		return "", fmt.Errorf("%s or %s is missing; restore both markers", begin, end)
 	}
-	_, after, closed := strings.Cut(rest, end)
-	if !closed {
-		return "", fmt.Errorf("there is %s without %s: restore it, or remove both", begin, end)
-	}
-	return before + section + after, nil
+	return before + begin + "\n" + strings.Trim(text, "\n") + "\n" + end + after, nil
 }

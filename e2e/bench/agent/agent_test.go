@@ -2,6 +2,7 @@ package agent
 
 import (
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -37,15 +38,15 @@ func TestReportHasEachSizeBesideItsBudget(t *testing.T) {
 			Rest:   []Rest{{Side: onHub, Leases: 1}, {Side: onCluster, Writes: 2}},
 		}
 	}
-	text := Report{Runs: []Run{of(50), of(40), of(55)}}.Markdown()
-	require.Contains(t, text, "| figure | 3 runs | budget | verdict |")
-	require.Contains(t, text, "| Cluster → registered, s | 1.50 (1.50–1.50) | at most 2.00 | met |")
-	require.Contains(t, text, "| bundle → Ready, p50, s | 0.900 (0.900–0.900) | at most 0.700 | missed by 29 % |")
-	require.Contains(t, text, "| RSS with 0 releases, MB | 50.0 (40.0–55.0) | at most 60.0 | met |")
-	require.Contains(t, text, "| RSS with 20 releases, MB | 66.0 (66.0–66.0) | at most 60.0 | missed by 10 % |")
-	require.Contains(t, text, "| writes a minute at rest, hub | 0 (0–0) | at most 0 | met |")
-	require.Contains(t, text, "| writes a minute at rest, cluster | 2.00 (2.00–2.00) | at most 0 | missed |")
-	require.Contains(t, text, "Times are of 3 bundles")
+	var out strings.Builder
+	bench.ResultsTable(&out, bench.Comparison{Results: Report{Runs: []Run{of(50), of(40), of(55)}}.Results()})
+	text := out.String()
+	require.Contains(t, text, "| Cluster → registered, s | 1.50 (1.50–1.50) |  | at most 2.00 | met |")
+	require.Contains(t, text, "| bundle → Ready, p50, s | 0.900 (0.900–0.900) |  | at most 0.700 | missed by 29 % |")
+	require.Contains(t, text, "| RSS with 0 releases, MB | 50.0 (40.0–55.0) |  | at most 60.0 | met |")
+	require.Contains(t, text, "| RSS with 20 releases, MB | 66.0 (66.0–66.0) |  | at most 60.0 | missed by 10 % |")
+	require.Contains(t, text, "| writes a minute at rest, hub | 0 (0–0) |  | at most 0 | met |")
+	require.Contains(t, text, "| writes a minute at rest, cluster | 2.00 (2.00–2.00) |  | at most 0 | missed |")
 }
 
 // The figures themselves are no test's business: they depend on the machine.

@@ -5,7 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/rancher/fleet/e2e/bench"
@@ -134,19 +134,10 @@ func (r Report) rows() []row {
 	return append(rows, row{Name: "cores taken by others", Of: func(r Run) float64 { return r.CoresOfOthers }})
 }
 
-// Markdown is the report for people.
-func (r Report) Markdown() string {
-	var out strings.Builder
-	others := 0.0
-	for _, run := range r.Runs {
-		others = max(others, run.CoresOfOthers)
-	}
-	r.Head.Markdown(&out, "Agent", others)
-	last := r.Runs[len(r.Runs)-1]
-	fmt.Fprintf(&out, "\nOne cluster joins by a kubeconfig; its agent is a process. Times are of %d bundles of one ConfigMap each, one after the other; "+
-		"releases are besides the agent's own.\n", last.Applied.Count)
-	bench.BudgetTable(&out, "The agent", r.Runs, r.rows())
-	return out.String()
+// Results lists the measures that have a target.
+func (r Report) Results() []bench.Result {
+	targets := slices.DeleteFunc(r.rows(), func(m row) bool { return m.Budget == nil })
+	return bench.ResultsOf(r.Runs, func(r Run) float64 { return r.CoresOfOthers }, targets)
 }
 
 // Print tells a run to people.

@@ -1,35 +1,26 @@
 package fanout
 
-import "github.com/rancher/fleet/e2e/bench"
+import (
+	"fmt"
 
-// figure is a number of a run.
-type figure struct {
-	bench.Figure[Run]
-	name string
-	// budget is what the median has to reach at a size; nil if there is none.
-	budget func(clusters, bundles int) *bench.Budget
-}
+	"github.com/rancher/fleet/e2e/bench"
+)
 
-// figures are all numbers that are kept with their spread, in the order of the tables.
-func figures() []figure {
-	of := func(key, name string, of func(Run) float64, budget func(clusters, bundles int) *bench.Budget) figure {
-		return figure{Figure: bench.Figure[Run]{Key: key, Of: of}, name: name, budget: budget}
-	}
-	return []figure{
-		of("rate", "deployments a second", func(r Run) float64 { return r.Rate }, rateBudget),
-		of("writesPerDeployment", "hub writes per deployment", func(r Run) float64 { return r.WritesPerDeployment }, writesBudget),
-		of("controllerPeakMB", "controller's memory, peak, MB", func(r Run) float64 { return r.Use[bench.ProcessController].Peak }, memoryBudget),
-		of("controllerMB", "controller's memory at the end, MB", func(r Run) float64 { return r.Use[bench.ProcessController].RSS }, nil),
-		of("quietWrites", "writes a second, from 10 s on", func(r Run) float64 { return r.QuietWrites }, quietBudget),
-		of("took", "time up to the last deployment, s", func(r Run) float64 { return r.Took }, nil),
-		of("busyAfter", "hub busy afterwards, s", func(r Run) float64 { return r.BusyAfter }, nil),
-		of("whole", "time up to the last write, s", func(r Run) float64 { return r.Took + r.BusyAfter }, nil),
-		of("controllerCPU", "controller's processor time per deployment, ms", perDeployment(bench.ProcessController), nil),
-		of("apiserverCPU", "API server's processor time per deployment, ms", perDeployment(processAPIServer), nil),
-		of("allCPU", "processor time of all processes per deployment, ms", allPerDeployment, nil),
-		of("rateOfProcessors", "deployments a second that the processors allow", func(r Run) float64 { return r.CPUBound }, nil),
-		of("coresOfOthers", "cores taken by others", func(r Run) float64 { return r.CoresOfOthers }, nil),
-	}
+// figures are the numbers that are stored with their spread.
+var figures = []bench.Figure[Run]{
+	{Key: "rate", Of: func(r Run) float64 { return r.Rate }},
+	{Key: "writesPerDeployment", Of: func(r Run) float64 { return r.WritesPerDeployment }},
+	{Key: "controllerPeakMB", Of: func(r Run) float64 { return r.Use[bench.ProcessController].Peak }},
+	{Key: "controllerMB", Of: func(r Run) float64 { return r.Use[bench.ProcessController].RSS }},
+	{Key: "quietWrites", Of: func(r Run) float64 { return r.QuietWrites }},
+	{Key: "took", Of: func(r Run) float64 { return r.Took }},
+	{Key: "busyAfter", Of: func(r Run) float64 { return r.BusyAfter }},
+	{Key: "whole", Of: func(r Run) float64 { return r.Took + r.BusyAfter }},
+	{Key: "controllerCPU", Of: perDeployment(bench.ProcessController)},
+	{Key: "apiserverCPU", Of: perDeployment(processAPIServer)},
+	{Key: "allCPU", Of: allPerDeployment},
+	{Key: "rateOfProcessors", Of: func(r Run) float64 { return r.CPUBound }},
+	{Key: "coresOfOthers", Of: func(r Run) float64 { return r.CoresOfOthers }},
 }
 
 // processAPIServer is the lab's name for it.
@@ -50,25 +41,31 @@ func allPerDeployment(r Run) float64 {
 	return 1000 * all / float64(r.Clusters*r.Bundles)
 }
 
-// rateBudget and the others are of one machine with two cores that hub and controller share.
-func rateBudget(clusters, _ int) *bench.Budget {
-	if clusters != 50 && clusters != 200 {
-		return nil
+// size is a number of clusters and a number of bundles.
+type size [2]int
+
+func (s size) String() string { return fmt.Sprintf("%d × %d", s[0], s[1]) }
+
+// The targets are for a machine whose two cores run the hub and the controller.
+var (
+	rateBudgets   = map[size]*bench.Budget{{50, 20}: bench.AtLeast(250), {200, 20}: bench.AtLeast(250)}
+	memoryBudgets = map[size]*bench.Budget{{50, 20}: bench.AtMost(120), {200, 20}: bench.AtMost(250), {1000, 20}: bench.AtMost(300)}
+)
+
+// Results lists the main figures of each size.
+func (r Report) Results() []bench.Result {
+	var results []bench.Result
+	for _, c := range r.Cells {
+		s := size{c.Clusters, c.Bundles}
+		add := func(figure, name string, budget *bench.Budget) {
+			results = append(results, bench.Result{
+				Name: s.String() + ": " + name, Spread: c.Figures[figure], Runs: len(c.Runs), Budget: budget, OtherLoad: c.Figures["coresOfOthers"].Max,
+			})
+		}
+		add("rate", "BundleDeployments per second", rateBudgets[s])
+		add("writesPerDeployment", "hub writes per BundleDeployment", bench.AtMost(2.2))
+		add("controllerPeakMB", "controller peak memory, MB", memoryBudgets[s])
+		add("quietWrites", "idle writes per second", bench.AtMost(0))
 	}
-	return &bench.Budget{Value: 250, AtLeast: true}
-}
-
-func writesBudget(int, int) *bench.Budget { return &bench.Budget{Value: 2.2} }
-
-func quietBudget(int, int) *bench.Budget { return &bench.Budget{} }
-
-// memoryBudget has a figure for two sizes only.
-func memoryBudget(clusters, bundles int) *bench.Budget {
-	switch {
-	case clusters == 50 && bundles == 20:
-		return &bench.Budget{Value: 120}
-	case clusters == 200 && bundles == 20:
-		return &bench.Budget{Value: 250}
-	}
-	return nil
+	return results
 }

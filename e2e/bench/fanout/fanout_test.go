@@ -2,6 +2,7 @@ package fanout
 
 import (
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -60,26 +61,20 @@ func of(clusters, bundles int, rate, memory float64) Run {
 	}
 }
 
-func TestReportHasTheSizesSideBySide(t *testing.T) {
-	text := Report{Cells: []Cell{
+func TestResultsHaveTheTargetsOfTheirSize(t *testing.T) {
+	var out strings.Builder
+	bench.ResultsTable(&out, bench.Comparison{Results: Report{Cells: []Cell{
 		NewCell(50, 20, []Run{of(50, 20, 200, 100), of(50, 20, 300, 100), of(50, 20, 270, 100)}), NewCell(1000, 20, []Run{of(1000, 20, 250, 900)}),
-	}}.Markdown()
-	require.Contains(t, text, "| figure | 50 × 20, 3 runs | budget | verdict | 1000 × 20, 1 runs | budget | verdict |")
-	require.Contains(t, text, "| deployments a second | 270 (200–300) | at least 250 | met | 250 |  |  |")
-	require.Contains(t, text, "| hub writes per deployment | 2.75 (2.75–2.75) | at most 2.20 | missed by 25 % | 2.75 | at most 2.20 | missed by 25 % |")
-	require.Contains(t, text, "| controller's memory, peak, MB | 100 (100–100) | at most 120 | met | 900 |  |  |")
-	require.Contains(t, text, "| writes a second, from 10 s on | 0 (0–0) | at most 0 | met |")
-	require.Contains(t, text, "| fleet-controller | create | bundledeployments | 270.00 | 0 |", "the writes are those of the median run")
-}
-
-func TestGrowthIsComparedWithTheDeployments(t *testing.T) {
-	text := Report{Cells: []Cell{
-		NewCell(1000, 20, []Run{of(1000, 20, 100, 400)}), NewCell(200, 20, []Run{of(200, 20, 250, 100)}),
-	}}.Markdown()
-	require.Contains(t, text, "- From 200 × 20 to 1000 × 20, 5.00 times the deployments: time 12.5 times (worse than linear); "+
-		"time up to the last write 12.5 times (worse than linear); controller's memory 4.00 times (linear or better); "+
-		"writes per deployment 1.00 times (linear or better); processor time per deployment 0.800 times (linear or better).")
-	require.NotContains(t, Report{Cells: []Cell{NewCell(50, 20, []Run{of(50, 20, 1, 1)})}}.Markdown(), "Growth")
+	}}.Results()})
+	for _, row := range []string{
+		"| 50 × 20: BundleDeployments per second | 270 (200–300) |  | at least 250 | met |",
+		"| 1000 × 20: BundleDeployments per second | 250 |  |  |  |",
+		"| 1000 × 20: hub writes per BundleDeployment | 2.75 |  | at most 2.20 | missed by 25 % |",
+		"| 1000 × 20: controller peak memory, MB | 900 |  | at most 300 | missed by 200 % |",
+		"| 50 × 20: idle writes per second | 0 (0–0) |  | at most 0 | met |",
+	} {
+		require.Contains(t, out.String(), row)
+	}
 }
 
 // The figures themselves are no test's business: they depend on the machine.

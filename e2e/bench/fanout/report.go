@@ -18,22 +18,5 @@ type Cell struct {
 
 // NewCell puts runs together.
 func NewCell(clusters, bundles int, runs []Run) Cell {
-	var list []bench.Figure[Run]
-	for _, f := range figures() {
-		list = append(list, f.Figure)
-	}
-	return Cell{Clusters: clusters, Bundles: bundles, Runs: runs, Figures: bench.Figures(list, runs)}
-}
-
-// deployments is how many there are.
-func (c Cell) deployments() int { return c.Clusters * c.Bundles }
-
-// median is the run whose rate is the median.
-func (c Cell) median() Run {
-	for _, run := range c.Runs {
-		if run.Rate == c.Figures["rate"].Median {
-			return run
-		}
-	}
-	return Run{}
+	return Cell{Clusters: clusters, Bundles: bundles, Runs: runs, Figures: bench.Figures(figures, runs)}
 }

@@ -2,7 +2,6 @@ package gitops
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/rancher/fleet/e2e/bench"
 )
@@ -28,17 +27,11 @@ type Report struct {
 	Runs  []Run `json:"runs"`
 }
 
-// Markdown renders the results next to their targets.
-func (r Report) Markdown() string {
-	var out strings.Builder
-	others := 0.0
-	for _, run := range r.Runs {
-		others = max(others, run.CoresOfOthers)
-	}
-	r.Head.Markdown(&out, "Git", others)
+// Results lists the measures and their targets.
+func (r Report) Results() []bench.Result {
 	s := r.Sizes
 	changed, idle := fmt.Sprintf("1 of %d bundles changes, %d clusters: ", s.Bundles, s.Clusters), fmt.Sprintf("%d idle GitRepos on %d remotes: ", s.GitRepos, s.Remotes)
-	bench.BudgetTable(&out, "GitRepos", r.Runs, []bench.Measure[Run]{
+	return bench.ResultsOf(r.Runs, func(r Run) float64 { return r.CoresOfOthers }, []bench.Measure[Run]{
 		{Name: "webhook → applied, p50, s", Of: func(r Run) float64 { return r.WebhookP50 }, Budget: bench.AtMost(1)},
 		{Name: fmt.Sprintf("webhook → applied, slowest of %d, s", s.Pushes), Of: func(r Run) float64 { return r.WebhookMax }},
 		{Name: fmt.Sprintf("GitRepo → %d Bundles, s", s.Bundles), Of: func(r Run) float64 { return r.FirstSync }, Budget: bench.AtMost(2)},
@@ -49,5 +42,4 @@ func (r Report) Markdown() string {
 		{Name: idle + "gitjob RSS, MB", Of: func(r Run) float64 { return r.GitJob.RSS }, Budget: bench.AtMost(150)},
 		{Name: idle + "gitjob peak RSS, MB", Of: func(r Run) float64 { return r.GitJob.Peak }},
 	})
-	return out.String()
 }

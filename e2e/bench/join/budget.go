@@ -1,29 +1,80 @@
 package join
 
-import "github.com/rancher/fleet/e2e/bench"
+import (
+	"fmt"
+	"slices"
 
-// budget is what a figure of some cells has to reach.
+	"github.com/rancher/fleet/e2e/bench"
+)
+
+const controllerCPU = "cpuPerJoin " + bench.ProcessController
+
+// budget is the target of a figure, for a machine whose two cores run the hub, the controller and the agents.
 type budget struct {
-	// n and rttMillis say of which cell; any n if 0.
+	// n and rttMillis select the cell. An n of 0 selects every size.
 	n, rttMillis int
 	figure       string
 	name         string
-	bench.Budget
+	*bench.Budget
 }
 
-// budgets are those of one machine with two cores that hub, controller and agents share.
 var budgets = []budget{
-	{n: 1, figure: "p50", name: "one join, p50, s", Budget: bench.Budget{Value: 0.09}},
-	{n: 1, rttMillis: 50, figure: "p50", name: "one join, p50, s", Budget: bench.Budget{Value: 0.5}},
-	{n: 1, rttMillis: 50, figure: "p99", name: "one join, p99, s", Budget: bench.Budget{Value: 2}},
-	{n: 50, figure: "rate", name: "joins a second", Budget: bench.Budget{Value: 25, AtLeast: true}},
-	{n: 50, figure: "p99", name: "p99, s", Budget: bench.Budget{Value: 2.5}},
-	{n: 200, figure: "rate", name: "joins a second", Budget: bench.Budget{Value: 25, AtLeast: true}},
-	{n: 200, figure: "p99", name: "p99, s", Budget: bench.Budget{Value: 9}},
-	{figure: "bundleWritesPerJoin", name: "hub writes per join, up to the agent's bundle", Budget: bench.Budget{Value: 18}},
-	{figure: "writesPerJoin", name: "hub writes per join, with the bundle's deployment", Budget: bench.Budget{Value: 25}},
+	{n: 1, figure: "p50", name: "p50, s", Budget: bench.AtMost(0.12)},
+	{n: 1, rttMillis: 50, figure: "p50", name: "p50, s", Budget: bench.AtMost(0.5)},
+	{n: 1, rttMillis: 50, figure: "p99", name: "p99, s", Budget: bench.AtMost(2)},
+	{n: 50, figure: "rate", name: "joins per second", Budget: bench.AtLeast(25)},
+	{n: 50, figure: "p99", name: "p99, s", Budget: bench.AtMost(2.5)},
+	{n: 200, figure: "rate", name: "joins per second", Budget: bench.AtLeast(25)},
+	{n: 200, figure: "p99", name: "p99, s", Budget: bench.AtMost(9)},
+	{n: 1000, figure: "rate", name: "joins per second"},
+	{n: 1000, figure: "agentReadsPerJoin", name: "agent reads per join", Budget: bench.AtMost(15)},
+	{n: 50, figure: controllerCPU, name: "controller CPU per join, s", Budget: bench.AtMost(0.025)},
+	{n: 1000, figure: controllerCPU, name: "controller CPU per join, s", Budget: bench.AtMost(0.025)},
+	{figure: "bundleWritesPerJoin", name: "hub writes per join, up to the agent's Bundle", Budget: bench.AtMost(18)},
+	{figure: "writesPerJoin", name: "hub writes per join", Budget: bench.AtMost(25)},
 }
 
 func (b budget) covers(c Cell) bool {
 	return (b.n == 0 || b.n == c.N) && b.rttMillis == c.RTTMillis && c.StartRate == 0 && c.FloodRate == 0
+}
+
+// Results lists the figures that have a target. For a flood it lists the rates.
+func (r Report) Results() []bench.Result {
+	var results []bench.Result
+	flooded := slices.ContainsFunc(r.Cells, func(c Cell) bool { return c.FloodRate > 0 })
+	rates := map[int]bench.Result{}
+	for _, c := range r.Cells {
+		if flooded {
+			results = append(results, c.result("rate", "joins per second", nil))
+			continue
+		}
+		for _, b := range budgets {
+			if b.covers(c) {
+				results = append(results, c.result(b.figure, b.name, b.Budget))
+			}
+		}
+		if (budget{}).covers(c) {
+			rates[c.N] = c.result("rate", "", nil)
+		}
+	}
+	if small, large := rates[50].Median, rates[1000].Median; small > 0 && large > 0 {
+		results = append(results, bench.Result{
+			Name: "joins per second at 1000, relative to 50", Spread: bench.SpreadOf([]float64{large / small}), Runs: 1, Budget: bench.AtLeast(0.85),
+		})
+	}
+	return results
+}
+
+func (c Cell) result(figure, name string, target *bench.Budget) bench.Result {
+	cell := fmt.Sprintf("%d agents", c.N)
+	if c.N == 1 {
+		cell = "one join"
+	}
+	if c.RTTMillis > 0 {
+		cell += fmt.Sprintf(", %d ms round trip", c.RTTMillis)
+	}
+	if c.FloodRate > 0 {
+		cell += fmt.Sprintf(", flood of %g/s", c.FloodRate)
+	}
+	return bench.Result{Name: cell + ": " + name, Spread: c.Figures[figure], Runs: c.Runs, Budget: target, OtherLoad: c.Figures["coresOfOthers"].Max}
 }

@@ -62,7 +62,7 @@ func requireReport(t *testing.T, run Run) {
 	var read Report
 	require.NoError(t, json.Unmarshal(content, &read))
 	require.Equal(t, report, read)
-	require.Contains(t, report.Markdown(), "the authenticated list")
+	require.NotEmpty(t, read.Results())
 }
 
 func countOf(lines []bench.Line, wanted bench.Line) int {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/rancher/fleet/e2e/bench"
 	"github.com/rancher/fleet/e2e/bench/agent"
 	"github.com/rancher/fleet/e2e/cmd/internal/commandline"
 )
@@ -41,15 +42,17 @@ func runAgent(c *cli.Context) error {
 		return err
 	}
 	defer place.remove()
-	report := agent.Report{Head: place.head()}
-	for i := range c.Int("runs") {
-		fmt.Printf("== an agent with %v releases, run %d of %d\n", sizes, i+1, c.Int("runs"))
-		run, err := agent.Measure(c.Context, agent.Options{Hub: place.hub(c), Sizes: sizes, Timed: c.Int("timed"), Rest: c.Duration("rest")})
-		if err != nil {
-			return err
+	runs, err := repeat(c, place, fmt.Sprintf("an agent with %v releases", sizes), func(hub bench.HubOptions) (agent.Run, error) {
+		run, err := agent.Measure(c.Context, agent.Options{Hub: hub, Sizes: sizes, Timed: c.Int("timed"), Rest: c.Duration("rest")})
+		if err == nil {
+			run.Print(os.Stdout)
 		}
-		run.Print(os.Stdout)
-		report.Runs = append(report.Runs, run)
+		return run, err
+	})
+	if err != nil {
+		return err
 	}
-	return place.save(c, agentName, report)
+	return save(c, place, agentName, func(head bench.Head, subject int) agent.Report {
+		return agent.Report{Head: head, Runs: runs[subject]}
+	})
 }

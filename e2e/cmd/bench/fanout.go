@@ -6,6 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/rancher/fleet/e2e/bench"
 	"github.com/rancher/fleet/e2e/bench/fanout"
 	"github.com/rancher/fleet/e2e/cmd/internal/commandline"
 )
@@ -38,27 +39,27 @@ func runFanout(c *cli.Context) error {
 		return err
 	}
 	defer place.remove()
-	report := fanout.Report{Head: place.head()}
+	return runWithoutAgents(c, place)
+}
+
+func runWithoutAgents(c *cli.Context, place *place) error {
+	cells, bundles := make([][]fanout.Cell, len(place.subjects)), c.Int("b")
 	for _, n := range c.IntSlice("n") {
-		cell, err := fanoutCell(c, place, n)
+		runs, err := repeat(c, place, fmt.Sprintf("%d bundles to %d clusters", bundles, n), func(hub bench.HubOptions) (fanout.Run, error) {
+			run, err := fanout.Measure(c.Context, fanout.Options{Hub: hub, Clusters: n, Bundles: bundles})
+			if err == nil {
+				run.Print(os.Stdout)
+			}
+			return run, err
+		})
 		if err != nil {
 			return err
 		}
-		report.Cells = append(report.Cells, cell)
-	}
-	return place.save(c, fanoutName, report)
-}
-
-func fanoutCell(c *cli.Context, place *place, n int) (fanout.Cell, error) {
-	var runs []fanout.Run
-	for i := range c.Int("runs") {
-		fmt.Printf("== %d bundles to %d clusters, run %d of %d\n", c.Int("b"), n, i+1, c.Int("runs"))
-		run, err := fanout.Measure(c.Context, fanout.Options{Hub: place.hub(c), Clusters: n, Bundles: c.Int("b")})
-		if err != nil {
-			return fanout.Cell{}, err
+		for subject := range runs {
+			cells[subject] = append(cells[subject], fanout.NewCell(n, bundles, runs[subject]))
 		}
-		run.Print(os.Stdout)
-		runs = append(runs, run)
 	}
-	return fanout.NewCell(n, c.Int("b"), runs), nil
+	return save(c, place, fanoutName, func(head bench.Head, subject int) fanout.Report {
+		return fanout.Report{Head: head, Cells: cells[subject]}
+	})
 }

@@ -1,11 +1,11 @@
 package main
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/rancher/fleet/e2e/bench"
 	"github.com/rancher/fleet/e2e/bench/gitops"
 	"github.com/rancher/fleet/e2e/cmd/internal/commandline"
 )
@@ -38,15 +38,11 @@ func runGit(c *cli.Context, s gitops.Sizes) error {
 		return err
 	}
 	defer place.remove()
-	report := gitops.Report{Head: place.head(), Sizes: s}
-	for i := range c.Int("runs") {
-		fmt.Printf("== git, run %d of %d\n", i+1, c.Int("runs"))
-		run, err := gitops.Measure(c.Context, place.hub(c), s)
-		if err != nil {
-			return err
-		}
-		report.Runs = append(report.Runs, run)
+	runs, err := repeat(c, place, gitName, func(hub bench.HubOptions) (gitops.Run, error) { return gitops.Measure(c.Context, hub, s) })
+	if err != nil {
+		return err
 	}
-	fmt.Print(report.Markdown())
-	return place.save(c, gitName, report)
+	return save(c, place, gitName, func(head bench.Head, subject int) gitops.Report {
+		return gitops.Report{Head: head, Sizes: s, Runs: runs[subject]}
+	})
 }

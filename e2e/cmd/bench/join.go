@@ -47,23 +47,28 @@ func runJoin(c *cli.Context) error {
 		return err
 	}
 	defer place.remove()
-	report := join.Report{Head: place.head()}
+	cells := make([][]join.Cell, len(place.subjects))
 	for _, n := range c.IntSlice("n") {
-		for _, rtt := range c.IntSlice("rtt") {
+		for _, millis := range c.IntSlice("rtt") {
 			for _, flood := range c.Float64Slice("flood") {
-				cell, err := joinCell(c, place, n, time.Duration(rtt)*time.Millisecond, flood)
+				rtt := time.Duration(millis) * time.Millisecond
+				runs, err := joinRuns(c, place, n, rtt, flood)
 				if err != nil {
 					return err
 				}
-				report.Cells = append(report.Cells, cell)
+				for subject := range runs {
+					cells[subject] = append(cells[subject], join.NewCell(n, rtt, c.Float64("rate"), flood, runs[subject]))
+				}
 			}
 		}
 	}
+	name, title := joinName, ""
 	if slices.Max(c.Float64Slice("flood")) > 0 {
-		report.Title = "Joins in a flood of requests"
-		return place.save(c, floodName, report)
+		name, title = floodName, "Joins in a flood of requests"
 	}
-	return place.save(c, joinName, report)
+	return save(c, place, name, func(head bench.Head, subject int) join.Report {
+		return join.Report{Head: head, Title: title, Cells: cells[subject]}
+	})
 }
 
 // checkJoin refuses what would measure nothing.
@@ -93,11 +98,9 @@ func checkJoin(c *cli.Context) error {
 	return commandline.Refusal(c, wrong+"; see scripts/bench join --help")
 }
 
-func joinCell(c *cli.Context, place *place, n int, rtt time.Duration, flood float64) (join.Cell, error) {
-	var runs []join.Run
-	for i := range c.Int("runs") {
-		fmt.Printf("== %d agents, round trip %s, flood %g/s, run %d of %d\n", n, rtt, flood, i+1, c.Int("runs"))
-		options := join.Options{Hub: place.hub(c), N: n, Rate: c.Float64("rate"), FloodRate: flood, Singles: c.Int("singles")}
+func joinRuns(c *cli.Context, place *place, n int, rtt time.Duration, flood float64) ([][]join.Run, error) {
+	return repeat(c, place, fmt.Sprintf("%d agents, round trip %s, flood %g/s", n, rtt, flood), func(hub bench.HubOptions) (join.Run, error) {
+		options := join.Options{Hub: hub, N: n, Rate: c.Float64("rate"), FloodRate: flood, Singles: c.Int("singles")}
 		options.Hub.RTT = rtt
 		if path := c.String("cpuprofile"); path != "" && !place.profiled {
 			place.profiled = true
@@ -107,13 +110,12 @@ func joinCell(c *cli.Context, place *place, n int, rtt time.Duration, flood floa
 		}
 		run, err := join.Measure(c.Context, options)
 		if err != nil {
-			return join.Cell{}, err
+			return run, err
 		}
 		run.Print(os.Stdout)
 		if c.Bool("trace") {
 			run.PrintTrace(os.Stdout)
 		}
-		runs = append(runs, run)
-	}
-	return join.NewCell(n, rtt, c.Float64("rate"), flood, runs), nil
+		return run, nil
+	})
 }

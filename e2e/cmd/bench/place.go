@@ -15,13 +15,19 @@ import (
 // place is what a benchmark runs on.
 type place struct {
 	root string
-	// program is the product: a copy, so that a build during the run does not mix two versions.
-	program string
-	machine bench.Machine
+	// subjects are the working tree and, with --baseline, another commit.
+	subjects []subject
 	// profiled says that the one profile of this call was taken.
 	profiled bool
 
 	folder string
+}
+
+// subject is a version of the product that is measured.
+type subject struct {
+	// source has the charts. program is a copy, so that a build during the run does not mix two versions.
+	source, program string
+	machine         bench.Machine
 }
 
 // prepare builds what is missing and clears away what killed runs have left.
@@ -29,6 +35,12 @@ func prepare(c *cli.Context) (*place, error) {
 	root, err := lab.FindRoot()
 	if err != nil {
 		return nil, err
+	}
+	var baseline stage.Checkout
+	if revision := c.String("baseline"); revision != "" {
+		if baseline, err = stage.CheckOut(c.Context, root, revision); err != nil {
+			return nil, fmt.Errorf("--baseline: %w", err)
+		}
 	}
 	program := c.String("fleet")
 	if program == "" {
@@ -46,15 +58,37 @@ func prepare(c *cli.Context) (*place, error) {
 	if err != nil {
 		return nil, fmt.Errorf("folder for the fleet binary: %w", err)
 	}
-	p := &place{root: root, program: filepath.Join(folder, "fleet"), folder: folder}
-	if err = stage.CopyProgram(program, p.program); err == nil {
-		p.machine, err = bench.ThisMachine(c.Context, root, p.program, c.String("version"))
+	p := &place{root: root, folder: folder}
+	if err = p.add(c, root, program); err == nil && baseline.Commit != "" {
+		err = p.addBaseline(c, baseline)
 	}
 	if err != nil {
 		p.remove()
 		return nil, err
 	}
 	return p, nil
+}
+
+func (p *place) add(c *cli.Context, source, program string) (err error) {
+	s := subject{source: source, program: filepath.Join(p.folder, fmt.Sprint("fleet-", len(p.subjects)))}
+	if err := stage.CopyProgram(program, s.program); err != nil {
+		return err
+	}
+	s.machine, err = bench.ThisMachine(c.Context, p.root, s.program, c.String("version"))
+	p.subjects = append(p.subjects, s)
+	return err
+}
+
+func (p *place) addBaseline(c *cli.Context, baseline stage.Checkout) error {
+	program, err := baseline.Build(c.Context, p.root, os.Stderr)
+	if err != nil {
+		return err
+	}
+	if err := p.add(c, baseline.Dir, program); err != nil {
+		return err
+	}
+	p.subjects[1].machine.Commit = baseline.Commit[:12]
+	return nil
 }
 
 func (p *place) remove() { _ = os.RemoveAll(p.folder) }

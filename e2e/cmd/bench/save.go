@@ -1,6 +1,8 @@
 package main
 
 import (
+	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -9,53 +11,67 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/rancher/fleet/e2e/bench"
+	"github.com/rancher/fleet/e2e/bench/pages"
 	"github.com/rancher/fleet/e2e/lab"
 )
-
-// resultsFile is where the figures are kept for people, below the root of the repository; those of a benchmark for
-// programs are beside it.
-const resultsFile = "bench/RESULTS.md"
-
-func figuresFile(benchmark string) string { return "bench/" + benchmark + ".json" }
 
 // commonFlags are those that every benchmark has.
 func commonFlags(benchmark string, own ...cli.Flag) []cli.Flag {
 	return append(own,
 		&cli.IntFlag{Name: "runs", Usage: "runs of each combination, each on a new hub", Value: 1},
+		&cli.StringFlag{Name: "baseline", Usage: "also measure the binary and charts of this commit, in alternating runs"},
 		&cli.StringFlag{Name: "json", Usage: "write all results to this file"},
-		&cli.BoolFlag{Name: "update", Usage: "write the results to " + resultsFile + " and " + figuresFile(benchmark)},
+		&cli.BoolFlag{Name: "update", Usage: "write the results to " + pages.JSONFile(benchmark) + " and regenerate the pages that show them"},
 		&cli.StringFlag{Name: "fleet", Usage: "path to the fleet binary", DefaultText: "built by scripts/build"},
 		&cli.StringFlag{Name: "version", Usage: "Kubernetes version of the hub", Value: lab.DefaultVersion},
 	)
 }
 
-// head is what the report of this call begins with.
-func (p *place) head() bench.Head {
-	return bench.Head{Date: time.Now().UTC(), Command: commandLine(), Machine: p.machine}
+// repeat measures each subject --runs times, and returns the runs by subject. The subjects alternate, so that a change in
+// the machine's speed affects them alike.
+func repeat[R any](c *cli.Context, p *place, title string, measure func(bench.HubOptions) (R, error)) ([][]R, error) {
+	runs := make([][]R, len(p.subjects))
+	for i := range c.Int("runs") {
+		for n, s := range p.subjects {
+			fmt.Printf("== %s, commit %s, run %d of %d\n", title, s.machine.Commit, i+1, c.Int("runs"))
+			run, err := measure(bench.HubOptions{Root: p.root, Source: s.source, Version: c.String("version"), Program: s.program, Out: os.Stderr})
+			if err != nil {
+				return nil, err
+			}
+			runs[n] = append(runs[n], run)
+		}
+	}
+	return runs, nil
 }
 
-// hub is what every run of this call measures on.
-func (p *place) hub(c *cli.Context) bench.HubOptions {
-	return bench.HubOptions{Root: p.root, Version: c.String("version"), Program: p.program, Out: os.Stderr}
-}
-
-// save writes a report where the flags say.
-func (p *place) save(c *cli.Context, benchmark string, report interface{ Markdown() string }) error {
+// save prints the results and writes them where the flags say. report returns the report of one subject.
+func save[R bench.Report](c *cli.Context, p *place, benchmark string, report func(head bench.Head, subject int) R) error {
+	head := bench.Head{Date: time.Now().UTC(), Command: strings.Join(append([]string{"scripts/bench"}, os.Args[1:]...), " ")}
+	// The baseline comes last, and is nested in the report of the working tree.
+	var content json.RawMessage
+	for n := len(p.subjects) - 1; n >= 0; n-- {
+		head.Machine, head.Baseline = p.subjects[n].machine, content
+		var err error
+		if content, err = json.Marshal(report(head, n)); err != nil {
+			return fmt.Errorf("encoding the results: %w", err)
+		}
+	}
+	comparison, err := bench.Compare[R](benchmark, content)
+	if err != nil {
+		return err
+	}
+	fmt.Println()
+	bench.ResultsTable(os.Stdout, comparison)
 	if path := c.String("json"); path != "" {
-		if err := bench.WriteJSON(path, report); err != nil {
+		if err := bench.WriteJSON(path, content); err != nil {
 			return err
 		}
 	}
 	if !c.Bool("update") {
 		return nil
 	}
-	if err := bench.WriteJSON(filepath.Join(p.root, figuresFile(benchmark)), report); err != nil {
+	if err := bench.WriteJSON(filepath.Join(p.root, pages.JSONFile(benchmark)), content); err != nil {
 		return err
 	}
-	return bench.UpdateSection(filepath.Join(p.root, resultsFile), benchmark, report.Markdown())
-}
-
-// commandLine is the call as one would type it again.
-func commandLine() string {
-	return strings.Join(append([]string{"scripts/bench"}, os.Args[1:]...), " ")
+	return pages.Update(p.root)
 }

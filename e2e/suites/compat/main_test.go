@@ -3,10 +3,8 @@
 package compat_test
 
 import (
-	"fmt"
+	"errors"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -23,37 +21,16 @@ func TestMain(m *testing.M) { os.Exit(stage.Main(m)) }
 func buildRelease(t *testing.T) (source, program string) {
 	root, err := lab.FindRoot()
 	require.NoError(t, err)
-	if err := run(t, root, "git", "cat-file", "-e", releasedCommit); err != nil {
-		t.Skipf("commit %s is not in this checkout; fetch the full history: %v", releasedCommit, err)
+	release, err := stage.CheckOut(t.Context(), root, releasedCommit)
+	if errors.Is(err, stage.ErrUnknownCommit) {
+		t.Skip(err)
 	}
-	source = filepath.Join(lab.DefaultStateDir(root), ".releases", releasedCommit)
-	if _, err := os.Stat(source); err != nil {
-		archive, partial := filepath.Join(t.TempDir(), "source.tar"), source+".partial"
-		require.NoError(t, os.MkdirAll(partial, 0o700))
-		require.NoError(t, run(t, root, "git", "archive", "-o", archive, releasedCommit))
-		require.NoError(t, run(t, partial, "tar", "-xf", archive))
-		require.NoError(t, os.Rename(partial, source))
-	}
-	program = filepath.Join(source, "bin", "fleet")
-	build := func(module string) error {
-		return run(t, source, "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-modfile", filepath.Join(module, "go.mod"), "-o", program, ".")
-	}
-	// The current dependencies are already in the build cache.
+	require.NoError(t, err)
+	module := release.Dir
 	if stage.Reduced(t, "dependencies of the released binary:", "current", "original") == "current" {
-		if err = build(root); err == nil {
-			return source, program
-		}
-		t.Logf("falling back to the original dependencies: %v", err)
+		module = root
 	}
-	require.NoError(t, build(source))
-	return source, program
-}
-
-func run(t *testing.T, dir, name string, args ...string) error {
-	cmd := exec.CommandContext(t.Context(), name, args...)
-	cmd.Dir = dir
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("%s: %w\n%s", cmd, err, out)
-	}
-	return nil
+	program, err = release.Build(t.Context(), module, t.Output())
+	require.NoError(t, err)
+	return release.Dir, program
 }

@@ -1,0 +1,96 @@
+// Package pages generates the tables and the plot that show benchmark results, from the JSON files in bench/.
+package pages
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/rancher/fleet/e2e/bench"
+	"github.com/rancher/fleet/e2e/bench/agent"
+	"github.com/rancher/fleet/e2e/bench/fanout"
+	"github.com/rancher/fleet/e2e/bench/gitops"
+	"github.com/rancher/fleet/e2e/bench/join"
+)
+
+const resultsPage = "bench/RESULTS.md"
+
+// benchmarks are in the order of the tables.
+var benchmarks = []struct {
+	name    string
+	compare func(name string, content []byte) (bench.Comparison, error)
+}{
+	{"join", bench.Compare[join.Report]},
+	{"flood", bench.Compare[join.Report]},
+	{"fanout", bench.Compare[fanout.Report]},
+	{"agent", bench.Compare[agent.Report]},
+	{"git", bench.Compare[gitops.Report]},
+}
+
+// JSONFile is where a benchmark's results are stored, relative to the repository.
+func JSONFile(benchmark string) string { return "bench/" + benchmark + ".json" }
+
+// Update regenerates the pages of the repository at root.
+func Update(root string) error {
+	files, err := render(os.DirFS(root))
+	if err != nil {
+		return err
+	}
+	for path, content := range files {
+		if err := os.WriteFile(filepath.Join(root, path), []byte(content), 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// render returns the content of the generated files by path.
+func render(repo fs.FS) (map[string]string, error) {
+	var all []bench.Comparison
+	for _, b := range benchmarks {
+		content, err := fs.ReadFile(repo, JSONFile(b.name))
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		c, err := b.compare(b.name, content)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, c)
+	}
+	results, err := fill(repo, resultsPage, sections{
+		"results": func(out io.Writer) { bench.ResultsTable(out, all...) },
+		"method":  func(out io.Writer) { bench.MethodTable(out, all...) },
+	})
+	if err != nil {
+		return nil, err
+	}
+	files := map[string]string{resultsPage: results}
+	return files, nil
+}
+
+// sections write the generated parts of a page, by the name of their markers.
+type sections map[string]func(io.Writer)
+
+func fill(repo fs.FS, path string, generated sections) (string, error) {
+	content, err := fs.ReadFile(repo, path)
+	if err != nil {
+		return "", err
+	}
+	page := string(content)
+	for name, write := range generated {
+		var text strings.Builder
+		write(&text)
+		if page, err = bench.ReplaceSection(page, name, text.String()); err != nil {
+			return "", fmt.Errorf("%s: %w", path, err)
+		}
+	}
+	return page, nil
+}
