@@ -77,9 +77,7 @@ func measureOn(ctx context.Context, h *bench.Hub, r *bench.Record, o Options) (R
 		return Run{}, err
 	}
 	o.Hub.Tell("%d bundles for all of them", o.Bundles)
-	if err := each(ctx, o.Bundles, func(ctx context.Context, i int) error {
-		return stage.Create(ctx, h.Hub, stage.Bundles, "Bundle", stage.Workspace, bundleOf(i))
-	}); err != nil {
+	if err := createBundles(ctx, h, o.Bundles, map[string]string{benchLabel: "yes"}); err != nil {
 		return Run{}, err
 	}
 	if err := awaitDeployments(ctx, r, known, want); err != nil {
@@ -119,9 +117,9 @@ func watchQuiet(ctx context.Context, r *bench.Record, known int) error {
 }
 
 // each does something n times, some of them at once.
-func each(ctx context.Context, n int, do func(ctx context.Context, i int) error) error {
+func each(ctx context.Context, n, concurrency int, do func(ctx context.Context, i int) error) error {
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(atOnce)
+	group.SetLimit(concurrency)
 	for i := range n {
 		group.Go(func() error { return do(ctx, i) })
 	}
@@ -133,7 +131,7 @@ func makeClusters(ctx context.Context, h *bench.Hub, n int) error {
 	if err := h.EnsureNamespace(ctx, stage.Workspace); err != nil {
 		return err
 	}
-	err := each(ctx, n, func(ctx context.Context, i int) error {
+	err := each(ctx, n, atOnce, func(ctx context.Context, i int) error {
 		return stage.Create(ctx, h.Hub, stage.Clusters, "Cluster", stage.Workspace, &fleet.Cluster{
 			ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("cluster-%04d", i), Labels: map[string]string{benchLabel: "yes"}},
 		})
@@ -153,14 +151,21 @@ func makeClusters(ctx context.Context, h *bench.Hub, n int) error {
 	})
 }
 
-// bundleOf is a bundle of one ConfigMap for all clusters.
-func bundleOf(i int) *fleet.Bundle {
-	name := fmt.Sprintf("bench-%03d", i)
+func createBundles(ctx context.Context, h *bench.Hub, n int, clusterLabels map[string]string) error {
+	return each(ctx, n, atOnce, func(ctx context.Context, i int) error {
+		return stage.Create(ctx, h.Hub, stage.Bundles, "Bundle", stage.Workspace, bundleOf(bundleName(i), clusterLabels))
+	})
+}
+
+func bundleName(i int) string { return fmt.Sprintf("bench-%03d", i) }
+
+// bundleOf is a bundle of one ConfigMap for the clusters with these labels.
+func bundleOf(name string, clusterLabels map[string]string) *fleet.Bundle {
 	b := &fleet.Bundle{ObjectMeta: metav1.ObjectMeta{Name: name}}
 	b.Spec.DefaultNamespace = name
 	b.Spec.Resources = []fleet.BundleResource{{
 		Name: "cm.yaml", Content: "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: " + name + "}\ndata: {text: some text}\n",
 	}}
-	b.Spec.Targets = []fleet.BundleTarget{{ClusterSelector: &metav1.LabelSelector{MatchLabels: map[string]string{benchLabel: "yes"}}}}
+	b.Spec.Targets = []fleet.BundleTarget{{ClusterSelector: &metav1.LabelSelector{MatchLabels: clusterLabels}}}
 	return b
 }

@@ -27,6 +27,7 @@ var benchmarks = []struct {
 	{"join", bench.Compare[join.Report]},
 	{"flood", bench.Compare[join.Report]},
 	{"fanout", bench.Compare[fanout.Report]},
+	{"ready", bench.Compare[fanout.ReadyReport]},
 	{"agent", bench.Compare[agent.Report]},
 	{"git", bench.Compare[gitops.Report]},
 }

@@ -3,23 +3,29 @@ package main
 import (
 	"fmt"
 	"os"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/rancher/fleet/e2e/bench"
 	"github.com/rancher/fleet/e2e/bench/fanout"
+	"github.com/rancher/fleet/e2e/bench/pages"
+	"github.com/rancher/fleet/e2e/bench/simulated"
 	"github.com/rancher/fleet/e2e/cmd/internal/commandline"
 )
 
-const fanoutName = "fanout"
+// readyName is the name of the results with --agents.
+const fanoutName, readyName = "fanout", "ready"
 
 func fanoutCommand() *cli.Command {
 	return &cli.Command{
 		Name:  fanoutName,
-		Usage: "Measure how fast the hub creates BundleDeployments",
+		Usage: "Measure how fast the hub creates BundleDeployments, or makes them Ready",
 		Flags: commonFlags(fanoutName,
 			&cli.IntSliceFlag{Name: "n", Usage: "numbers of clusters, comma-separated", Value: cli.NewIntSlice(50)},
 			&cli.IntFlag{Name: "b", Usage: "number of bundles", Value: 20},
+			&cli.BoolFlag{Name: "agents", Usage: "register simulated agents, wait until all bundles are Ready, then restart the controller; --update writes " + pages.JSONFile(readyName)},
+			&cli.DurationFlag{Name: "rest", Usage: "with --agents, how long to observe the idle hub after the restart", Value: simulated.HeartbeatInterval},
 		),
 		Action: runFanout,
 	}
@@ -34,12 +40,40 @@ func runFanout(c *cli.Context) error {
 			return commandline.Refusal(c, "-n, -b and --runs must be at least 1; see scripts/bench fanout --help")
 		}
 	}
+	if c.Duration("rest") < time.Second {
+		return commandline.Refusal(c, "--rest must be at least 1s; see scripts/bench fanout --help")
+	}
 	place, err := prepare(c)
 	if err != nil {
 		return err
 	}
 	defer place.remove()
+	if c.Bool("agents") {
+		return runWithAgents(c, place)
+	}
 	return runWithoutAgents(c, place)
+}
+
+func runWithAgents(c *cli.Context, place *place) error {
+	cells, bundles := make([][][]fanout.ReadyRun, len(place.subjects)), c.Int("b")
+	for _, n := range c.IntSlice("n") {
+		runs, err := repeat(c, place, fmt.Sprintf("%d bundles to %d agents", bundles, n), func(hub bench.HubOptions) (fanout.ReadyRun, error) {
+			run, err := fanout.MeasureReady(c.Context, fanout.Options{Hub: hub, Clusters: n, Bundles: bundles}, c.Duration("rest"))
+			if err == nil {
+				run.Print(os.Stdout)
+			}
+			return run, err
+		})
+		if err != nil {
+			return err
+		}
+		for subject := range runs {
+			cells[subject] = append(cells[subject], runs[subject])
+		}
+	}
+	return save(c, place, readyName, func(head bench.Head, subject int) fanout.ReadyReport {
+		return fanout.ReadyReport{Head: head, Cells: cells[subject]}
+	})
 }
 
 func runWithoutAgents(c *cli.Context, place *place) error {

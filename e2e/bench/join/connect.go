@@ -1,0 +1,33 @@
+package join
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/rancher/fleet/pkg/agent/hub"
+)
+
+// UserAgent identifies the simulated agents in the audit log.
+const UserAgent = userAgent
+
+// Connect registers one agent with the values of a registration token, and sends its first check-in and heartbeat. The
+// caller closes the session.
+func Connect(ctx context.Context, values map[string]any, clientID string) (hub.Session, error) {
+	o, err := orderOf(values)
+	if err != nil {
+		return hub.Session{}, err
+	}
+	a, err := newAgent(o, clientID)
+	if err != nil {
+		return hub.Session{}, err
+	}
+	session, err := a.join(ctx)
+	if err != nil {
+		return hub.Session{}, fmt.Errorf("agent %s: %w", clientID, err)
+	}
+	if err := a.beat(ctx, session); err != nil {
+		session.Close()
+		return hub.Session{}, err
+	}
+	return session, nil
+}

@@ -1,0 +1,155 @@
+// Package simulated provides agents without a cluster. They register and send the hub the requests of a real agent, with
+// their own credentials and connections, and report every BundleDeployment as Ready.
+package simulated
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/apimachinery/pkg/watch"
+	"k8s.io/client-go/tools/cache"
+
+	"github.com/rancher/fleet/e2e/bench/join"
+	"github.com/rancher/fleet/e2e/stage"
+	"github.com/rancher/fleet/pkg/agent/hub"
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/deployment"
+	"github.com/rancher/fleet/pkg/summary"
+)
+
+// HeartbeatInterval is the default of a real agent.
+const HeartbeatInterval = time.Minute
+
+// Agent is a registered agent.
+type Agent struct {
+	hub.Session
+	lease   *coordinationv1.Lease
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+}
+
+// Start registers an agent, which reports on its BundleDeployments until Stop. With heartbeats it also renews its Lease;
+// otherwise the caller uses Beat. ctx bounds the registration only.
+func Start(ctx context.Context, values map[string]any, clientID string, heartbeats bool) (*Agent, error) {
+	session, err := join.Connect(ctx, values, clientID)
+	if err != nil {
+		return nil, err
+	}
+	a := &Agent{Session: session}
+	ctx, a.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	a.running.Go(func() { a.watch(ctx) })
+	if heartbeats {
+		a.running.Go(func() { a.beatRegularly(ctx) })
+	}
+	return a, nil
+}
+
+// Stop disconnects the agent.
+func (a *Agent) Stop() {
+	a.cancel()
+	a.running.Wait()
+	a.Close()
+}
+
+// Beat renews the Lease.
+func (a *Agent) Beat(ctx context.Context) (err error) {
+	lease := a.lease
+	a.lease = nil // after a failure it is read again
+	if lease == nil {
+		if lease, err = a.Lease(ctx, a.DeploymentNamespace); err != nil {
+			return err
+		}
+	}
+	lease.Spec.RenewTime = new(metav1.NowMicro())
+	if lease, err = a.Renew(ctx, lease); err == nil {
+		a.lease = lease
+	}
+	return err
+}
+
+// CheckIn writes status.agent of the Cluster.
+func (a *Agent) CheckIn(ctx context.Context, at time.Time) error {
+	_, err := a.Report(ctx, a.Workspace, a.Cluster, fleet.AgentStatus{LastSeen: metav1.NewTime(at), Namespace: stage.SystemNamespace, Version: join.UserAgent})
+	return err
+}
+
+// beatRegularly starts at a random time, so that the load is as even as that of a fleet that grew over time.
+func (a *Agent) beatRegularly(ctx context.Context) {
+	for pause := rand.N(HeartbeatInterval); ; pause = HeartbeatInterval {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(pause):
+			retry(ctx, a.Beat)
+		}
+	}
+}
+
+func (a *Agent) watch(ctx context.Context) {
+	changed := func(obj any) {
+		if bd, ok := obj.(*fleet.BundleDeployment); ok && bd.DeletionTimestamp == nil && bd.Spec.DeploymentID != bd.Status.AppliedDeploymentID {
+			retry(ctx, func(ctx context.Context) error { return a.deploy(ctx, bd) })
+		}
+	}
+	_, informer := cache.NewInformerWithOptions(cache.InformerOptions{
+		ObjectType: &fleet.BundleDeployment{},
+		ListerWatcher: &cache.ListWatch{
+			ListWithContextFunc: func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) {
+				return a.ListDeployments(ctx, a.DeploymentNamespace, o)
+			},
+			WatchFuncWithContext: func(ctx context.Context, o metav1.ListOptions) (watch.Interface, error) {
+				return a.WatchDeployments(ctx, a.DeploymentNamespace, o)
+			},
+		},
+		Handler: cache.ResourceEventHandlerFuncs{AddFunc: changed, UpdateFunc: func(_, obj any) { changed(obj) }},
+	})
+	informer.RunWithContext(ctx)
+}
+
+// deploy reads the Content and writes the status of a release with one ConfigMap.
+func (a *Agent) deploy(ctx context.Context, bd *fleet.BundleDeployment) error {
+	for _, name := range deployment.Contents(bd) {
+		if _, err := a.Content(ctx, name); err != nil {
+			return err
+		}
+	}
+	now, namespace := metav1.Now(), bd.Spec.Options.DefaultNamespace
+	status := fleet.BundleDeploymentStatus{
+		AppliedDeploymentID: bd.Spec.DeploymentID, Release: fmt.Sprintf("%s/%s:%d", namespace, bd.Name, bd.Generation), Ready: true, NonModified: true,
+		SyncGeneration: &bd.Spec.Options.ForceSyncGeneration,
+		Resources:      []fleet.BundleDeploymentResource{{Kind: "ConfigMap", APIVersion: "v1", Namespace: namespace, Name: bd.Name, CreatedAt: now}},
+		ResourceCounts: fleet.ResourceCounts{Ready: 1, DesiredReady: 1},
+	}
+	for _, condition := range []string{
+		fleet.BundleDeploymentConditionDeployed, fleet.BundleDeploymentConditionInstalled,
+		fleet.BundleDeploymentConditionReady, fleet.BundleDeploymentConditionMonitored,
+	} {
+		conditions.SetCondition(&status.Conditions, condition, corev1.ConditionTrue, "", "", now.Time)
+	}
+	status.Display = summary.Display(&fleet.BundleDeployment{Spec: bd.Spec, Status: status})
+	patch, err := json.Marshal(map[string]any{"status": status})
+	if err != nil {
+		return err
+	}
+	_, err = a.PatchDeploymentStatus(ctx, bd.Namespace, bd.Name, patch)
+	return err
+}
+
+// retry repeats a request until it succeeds, its object is deleted or the agent stops.
+func retry(ctx context.Context, request func(context.Context) error) {
+	_ = wait.PollUntilContextCancel(ctx, time.Second, true, func(ctx context.Context) (bool, error) {
+		err := request(ctx)
+		return err == nil || apierrors.IsNotFound(err), nil
+	})
+}
