@@ -1,4 +1,4 @@
-# The image of both roles. scripts/package writes the same one without Docker.
+# The image of the controllers and the agent. scripts/package writes the same one without Docker.
 #
 #   docker build --build-arg VERSION=v1.2.3 -t registry.example.com/fleet:v1.2.3 -t registry.example.com/fleet-agent:v1.2.3 .
 ARG GO=1.26

@@ -38,7 +38,7 @@ func Build(ctx context.Context, root, version string, out io.Writer) (Binaries, 
 		return Binaries{}, err
 	}
 	if !slices.Contains(lines, version) {
-		return Binaries{}, fmt.Errorf("no Kubernetes line %q: this checkout has %s", version, strings.Join(lines, ", "))
+		return Binaries{}, fmt.Errorf("unknown Kubernetes version %q: this checkout has %s", version, strings.Join(lines, ", "))
 	}
 	if err := os.MkdirAll(binDir(root), 0o755); err != nil {
 		return Binaries{}, fmt.Errorf("folder of the lab's binaries: %w", err)
@@ -189,7 +189,7 @@ func (m module) ldflags(ctx context.Context) (string, error) {
 	version := strings.TrimSpace(string(output))
 	parts := strings.SplitN(strings.TrimPrefix(version, "v"), ".", 3)
 	if len(parts) != 3 {
-		return "", fmt.Errorf("version of k8s.io/kubernetes in %s: %q has no three parts", m.dir, version)
+		return "", fmt.Errorf("version of k8s.io/kubernetes in %s: %q is not MAJOR.MINOR.PATCH", m.dir, version)
 	}
 	const variable = " -X k8s.io/component-base/version."
 	return flags + variable + "gitVersion=" + version + variable + "gitMajor=" + parts[0] + variable + "gitMinor=" + parts[1], nil
@@ -223,7 +223,7 @@ func (m module) lock(ctx context.Context, out io.Writer) (unlock func(), err err
 		}
 		if !told {
 			told = true
-			fmt.Fprintf(out, "lab: %s is being built already, waiting for it\n", filepath.Base(m.target))
+			fmt.Fprintf(out, "lab: %s is already being built, waiting for it\n", filepath.Base(m.target))
 		} else if time.Since(start) > progressEvery {
 			start = time.Now()
 			fmt.Fprintf(out, "lab: still waiting for the build of %s\n", filepath.Base(m.target))

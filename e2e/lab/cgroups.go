@@ -48,7 +48,7 @@ func newCgroups(name string) ([]string, error) {
 		root, target := mount[3], mount[4]
 		place, ok := placeIn(string(own), super[0], strings.Split(super[2], ","))
 		if !ok {
-			return nil, fmt.Errorf("cgroups: this process is nowhere in %s", target)
+			return nil, fmt.Errorf("cgroups: this process is not listed in %s", target)
 		}
 		inside, err := filepath.Rel(root, place)
 		if err != nil || strings.HasPrefix(inside, "..") {

@@ -108,7 +108,7 @@ func (c *ControlPlane) startAPIServer(ctx context.Context) error {
 	if err := c.start(ctx, spec); err != nil {
 		return err
 	}
-	return c.await(ctx, apiServer, "answers /readyz and has the default namespace", c.serverReady())
+	return c.await(ctx, apiServer, "passes /readyz and has the default namespace", c.serverReady())
 }
 
 // listenArgs say where the API server listens and, with nodes, how it speaks to kubelets.
@@ -150,7 +150,7 @@ func (c *ControlPlane) startControllerManager(ctx context.Context) error {
 	if err := c.start(ctx, spec); err != nil {
 		return err
 	}
-	return c.await(ctx, controllerManager, "is healthy and has made the default service account", c.managerReady())
+	return c.await(ctx, controllerManager, "is healthy and has created the default ServiceAccount", c.managerReady())
 }
 
 func (c *ControlPlane) startScheduler(ctx context.Context) error {
@@ -180,13 +180,13 @@ func (c *ControlPlane) startPodRunner(ctx context.Context) error {
 	if err := c.start(ctx, spec); err != nil {
 		return err
 	}
-	return c.await(ctx, podRunner, "has made a Node that is Ready", c.nodeReady(""))
+	return c.await(ctx, podRunner, "has registered a Ready Node", c.nodeReady(""))
 }
 
 // start runs a component and records it before anything can go wrong with it.
 func (c *ControlPlane) start(ctx context.Context, spec proc.Spec) error {
 	if c.runs(spec.Name) {
-		return fmt.Errorf("%s of %s runs already", spec.Name, c.Name)
+		return fmt.Errorf("%s of %s is already running", spec.Name, c.Name)
 	}
 	spec.Log, spec.Detached = c.Log(spec.Name), c.state.Detached
 	if c.state.StartedBy == ByTest {

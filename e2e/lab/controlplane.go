@@ -104,7 +104,7 @@ func checkExistingVersion(ctx context.Context, options Options) error {
 }
 
 func versionConflict(old state, version string) error {
-	return fmt.Errorf("%s exists with Kubernetes %s, not %s: take it down first (scripts/lab down %s)", old.Name, old.Version, version, old.Name)
+	return fmt.Errorf("%s exists with Kubernetes %s, not %s: delete it first (scripts/lab down %s)", old.Name, old.Version, version, old.Name)
 }
 
 // prepare makes a control plane ready to be started, or returns the one that runs.
@@ -281,7 +281,7 @@ func lockFolder(dir string) (unlock func(), err error) {
 	if err := unix.Flock(int(folder.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		folder.Close()
 		if errors.Is(err, unix.EWOULDBLOCK) {
-			return nil, fmt.Errorf("another command is starting or ending the control plane in %s: try again when it is done", dir)
+			return nil, fmt.Errorf("another command is starting or stopping the control plane in %s: try again when it is done", dir)
 		}
 		return nil, fmt.Errorf("lock %s: %w", dir, err)
 	}

@@ -154,7 +154,7 @@ func TestBusyFolderIsExplainedWithoutTheKernelsWords(t *testing.T) {
 	require.NoError(t, err)
 	defer unlock()
 	_, err = lockFolder(dir)
-	require.ErrorContains(t, err, "another command is starting or ending")
+	require.ErrorContains(t, err, "another command is starting or stopping")
 	require.NotContains(t, err.Error(), "unavailable")
 }
 

@@ -209,7 +209,7 @@ func TestControllerManagerComesLaterAndLeaves(t *testing.T) {
 	require.NoError(t, c.StartControllerManager(ctx))
 	_, err = client.CoreV1().ServiceAccounts("default").Get(ctx, "default", metav1.GetOptions{})
 	require.NoError(t, err)
-	require.ErrorContains(t, c.StartControllerManager(ctx), "runs already")
+	require.ErrorContains(t, c.StartControllerManager(ctx), "is already running")
 
 	require.NoError(t, c.StopControllerManager(ctx))
 	require.False(t, c.runs(controllerManager))

@@ -76,7 +76,7 @@ func (s *slot) addressesAreFree() error {
 		for _, address := range addresses {
 			theirs, err := netip.ParsePrefix(address.String())
 			if err == nil && theirs.Overlaps(netip.MustParsePrefix(ours)) {
-				return fmt.Errorf("the lab's nodes want the addresses %s, and this machine is in %s already", ours, theirs)
+				return fmt.Errorf("the lab's nodes need the addresses %s, but this machine already uses %s", ours, theirs)
 			}
 		}
 	}

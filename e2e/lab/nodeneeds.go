@@ -69,7 +69,7 @@ func checkCgroups() error {
 func checkPlace(stateDir string) error {
 	for _, hidden := range []string{"/run", "/var/lib", "/var/log", "/proc", "/sys"} {
 		if stateDir == hidden || strings.HasPrefix(stateDir, hidden+"/") {
-			return fmt.Errorf("%s is below %s, of which nodes have their own: use a checkout, or a state directory, elsewhere", stateDir, hidden)
+			return fmt.Errorf("%s is below %s, which nodes mount over: move the checkout or the state directory", stateDir, hidden)
 		}
 	}
 	return nil

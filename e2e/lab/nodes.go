@@ -83,7 +83,7 @@ func (c *ControlPlane) startNode(ctx context.Context, number int) error {
 
 // awaitNode waits until containerd works, gives it the image that all Pods need, and waits until the node is Ready.
 func (c *ControlPlane) awaitNode(ctx context.Context, name string) error {
-	if err := c.await(ctx, name, "has a containerd that answers", c.containerdAnswers(name)); err != nil {
+	if err := c.await(ctx, name, "has a responding containerd", c.containerdAnswers(name)); err != nil {
 		return err
 	}
 	if err := c.loadImage(ctx, name, c.state.Binaries.PauseImage); err != nil {
@@ -155,7 +155,7 @@ func (c *ControlPlane) stopKubelet(ctx context.Context, number int) error {
 	if err := c.state.Processes[nodeName(number)].Signal(c.Dir, syscall.SIGUSR1); err != nil {
 		return fmt.Errorf("stop the kubelet of %s: %w", nodeName(number), err)
 	}
-	return c.await(ctx, nodeName(number), "has no kubelet any more", c.kubeletIsGone(number))
+	return c.await(ctx, nodeName(number), "has stopped its kubelet", c.kubeletIsGone(number))
 }
 
 // StartKubelet starts a node's kubelet again and waits until the node is Ready.

@@ -19,13 +19,13 @@ func TestNodesThatCannotBeAreRefused(t *testing.T) {
 	for says, options := range map[string]Options{
 		"-1 nodes: there can be 1 to 53":   {Nodes: -1},
 		"1000 nodes: there can be 1 to 53": {Nodes: 1000},
-		"only one of them can look after":  {Nodes: 1, Pods: []string{"stand-in"}},
+		"are mutually exclusive":           {Nodes: 1, Pods: []string{"stand-in"}},
 	} {
 		options.Name, options.Root = "edge", "/"
 		_, err := options.complete()
 		require.ErrorContains(t, err, says)
 	}
-	require.ErrorContains(t, checkPlace("/var/lib/builds/fleet/.lab"), "nodes have their own")
+	require.ErrorContains(t, checkPlace("/var/lib/builds/fleet/.lab"), "nodes mount over")
 	require.NoError(t, checkPlace("/var/library/.lab"))
 }
 

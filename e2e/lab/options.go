@@ -107,7 +107,7 @@ func (o Options) checkNodes() error {
 	case o.Nodes < 0 || o.Nodes > MaxNodes:
 		return fmt.Errorf("%s: %d nodes: there can be 1 to %d", o.Name, o.Nodes, MaxNodes)
 	case len(o.Pods) > 0:
-		return fmt.Errorf("%s: nodes and a stand-in for a node: only one of them can look after the Pods", o.Name)
+		return fmt.Errorf("%s: real nodes and a simulated node are mutually exclusive", o.Name)
 	}
 	if err := CheckNodes(); err != nil {
 		return fmt.Errorf("%s: no nodes on this machine: %w", o.Name, err)

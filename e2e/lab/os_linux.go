@@ -31,16 +31,16 @@ func lockSlot(number int) (*slot, error) {
 // checkRights looks for the capabilities themselves: root in a container has few.
 func checkRights() error {
 	if os.Geteuid() != 0 {
-		return errors.New("nodes need root: they make namespaces, mounts and a network bridge")
+		return errors.New("nodes need root: they create namespaces, mounts and a network bridge")
 	}
 	status, err := os.ReadFile("/proc/self/status")
 	if err != nil {
-		return fmt.Errorf("rights of this process: %w", err)
+		return fmt.Errorf("reading the capabilities of this process: %w", err)
 	}
 	_, after, _ := strings.Cut(string(status), "CapEff:")
 	held, err := strconv.ParseUint(strings.TrimSpace(strings.SplitN(after, "\n", 2)[0]), 16, 64)
 	if err != nil {
-		return fmt.Errorf("rights of this process: %w", err)
+		return fmt.Errorf("reading the capabilities of this process: %w", err)
 	}
 	for name, bit := range map[string]int{"SYS_ADMIN": unix.CAP_SYS_ADMIN, "NET_ADMIN": unix.CAP_NET_ADMIN} {
 		if held&(1<<bit) == 0 {

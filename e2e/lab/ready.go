@@ -32,7 +32,7 @@ func (c *ControlPlane) await(ctx context.Context, component, what string, ready 
 		}
 		select {
 		case <-died:
-			return c.explain(component, what, errors.New("the process has ended"))
+			return c.explain(component, what, errors.New("the process has exited"))
 		case <-ctx.Done():
 			return c.explain(component, what, fmt.Errorf("%w; last: %w", context.Cause(ctx), last))
 		case <-time.After(pause):
@@ -112,7 +112,7 @@ func (c *ControlPlane) nodeReady(name string) check {
 				}
 			}
 		}
-		return fmt.Errorf("of %d Nodes none that is wanted is Ready since then", len(nodes.Items))
+		return fmt.Errorf("the Node has not reported Ready since it started (%d Nodes found)", len(nodes.Items))
 	}
 }
 

@@ -68,7 +68,7 @@ func (c *ControlPlane) signingKey() (*ecdsa.PrivateKey, error) {
 	}
 	block, _ := pem.Decode(content)
 	if block == nil {
-		return nil, fmt.Errorf("%s%s is no PEM", fileServiceAccountKey, pairKey)
+		return nil, fmt.Errorf("%s%s is not PEM", fileServiceAccountKey, pairKey)
 	}
 	return x509.ParseECPrivateKey(block.Bytes)
 }

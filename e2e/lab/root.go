@@ -30,7 +30,7 @@ func FindRoot() (string, error) {
 func Versions(root string) ([]string, error) {
 	entries, err := os.ReadDir(kubeDir(root))
 	if err != nil {
-		return nil, fmt.Errorf("Kubernetes lines: %w", err)
+		return nil, fmt.Errorf("listing Kubernetes versions: %w", err)
 	}
 	var lines []string
 	for _, entry := range entries {

@@ -47,7 +47,7 @@ func takeSlot(preferred int) (*slot, error) {
 		}
 		last = err
 	}
-	return nil, fmt.Errorf("all %d places for control planes on this machine are taken (scripts/lab down ends those of this checkout): %w", slots, last)
+	return nil, fmt.Errorf("all %d control plane slots on this machine are in use (scripts/lab down frees those of this checkout): %w", slots, last)
 }
 
 func trySlot(number int) (*slot, error) {

@@ -55,7 +55,7 @@ func readState(dir string) (state, error) {
 	}
 	var s state
 	if err := json.Unmarshal(content, &s); err != nil {
-		return state{}, fmt.Errorf("%s: %w (remove the folder if nothing of it runs)", filepath.Join(dir, stateFile), err)
+		return state{}, fmt.Errorf("%s: %w (remove the folder if none of its processes is running)", filepath.Join(dir, stateFile), err)
 	}
 	return s, nil
 }

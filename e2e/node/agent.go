@@ -158,7 +158,7 @@ func (a *agentPod) runOnce(ctx context.Context) (why string, exit *int32) {
 	select {
 	case <-p.Done():
 		code := int32(p.ExitCode())
-		return fmt.Sprintf("back-off restarting the container, which ended with code %d", code), &code
+		return fmt.Sprintf("back-off restarting the container, which exited with code %d", code), &code
 	case <-ctx.Done():
 		a.mu.Lock()
 		defer a.mu.Unlock()

@@ -59,7 +59,7 @@ func nodeStatus() corev1.NodeStatus {
 		Capacity: capacity, Allocatable: capacity,
 		NodeInfo: corev1.NodeSystemInfo{OperatingSystem: "linux", Architecture: runtime.GOARCH, KubeletVersion: "stand-in"},
 		Conditions: []corev1.NodeCondition{{
-			Type: corev1.NodeReady, Status: corev1.ConditionTrue, Reason: "StandIn", Message: "a stand-in for a node",
+			Type: corev1.NodeReady, Status: corev1.ConditionTrue, Reason: "StandIn", Message: "a simulated node",
 			LastHeartbeatTime: now, LastTransitionTime: now,
 		}},
 	}

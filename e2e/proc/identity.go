@@ -38,7 +38,7 @@ func (id Identity) Signal(mark string, sig unix.Signal) error {
 		defer h.close()
 	}
 	if err != nil || !id.Running(mark) {
-		return fmt.Errorf("process %d does not run", id.PID)
+		return fmt.Errorf("process %d is not running", id.PID)
 	}
 	if err := h.signal(sig); err != nil {
 		return fmt.Errorf("%s to process %d: %w", unix.SignalName(sig), id.PID, err)
@@ -92,7 +92,7 @@ func waitForEnd(ctx context.Context, h handle, limit time.Duration) (bool, error
 		// Short turns, to notice the end of ctx.
 		exited, err := h.exitsWithin(min(left, 100*time.Millisecond))
 		if err != nil && !errors.Is(err, syscall.EINTR) {
-			return false, fmt.Errorf("wait for the end of a process: %w", err)
+			return false, fmt.Errorf("waiting for a process to exit: %w", err)
 		}
 		if exited {
 			return true, nil

@@ -151,7 +151,7 @@ func (p *Process) Stop(grace time.Duration) (int, error) {
 		if err := p.Kill(); err != nil {
 			return p.ExitCode(), err
 		}
-		return p.ExitCode(), fmt.Errorf("%s (process %d) %w: it had not ended %s after SIGTERM; see %s", p.Name, p.PID(), ErrKilled, grace, p.Log)
+		return p.ExitCode(), fmt.Errorf("%s (process %d) %w: it had not exited %s after SIGTERM; see %s", p.Name, p.PID(), ErrKilled, grace, p.Log)
 	}
 }
 

@@ -35,7 +35,7 @@ func (k3dProvider) Missing(ctx context.Context) error {
 		return errors.Join(missing...)
 	}
 	if out, err := exec.CommandContext(ctx, "docker", "version", "--format", "{{.Server.Version}}").CombinedOutput(); err != nil {
-		return fmt.Errorf("provider k3d needs a Docker engine that answers: %w: %s", err, strings.TrimSpace(string(out)))
+		return fmt.Errorf("provider k3d needs a running Docker engine: %w: %s", err, strings.TrimSpace(string(out)))
 	}
 	return nil
 }

@@ -104,7 +104,7 @@ func (c *labCluster) clear(ctx context.Context) error {
 		return err
 	}
 	if found.StartedBy != startedBy {
-		return fmt.Errorf("control plane %s is there already, of %s: scripts/lab down %s", c.name, found.StartedBy, c.name)
+		return fmt.Errorf("control plane %s already exists and belongs to %s; stop it with scripts/lab down %s", c.name, found.StartedBy, c.name)
 	}
 	return lab.Down(ctx, state, c.name)
 }

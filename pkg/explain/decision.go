@@ -13,14 +13,14 @@ import (
 // one that the request is about, nil where there is none or it is not known. takeBack allows to deny what was granted.
 func CheckDecision(r *fleet.ClusterRegistration, cluster *fleet.Cluster, decision string, takeBack bool) error {
 	if r.DeletionTimestamp != nil {
-		return errors.New("it is being deleted; its agent will retry with a new request")
+		return errors.New("it is being deleted; its agent will retry with a new ClusterRegistration")
 	}
 	reason := ""
 	if granted := conditions.GetCondition(r.Status.Conditions, fleet.RegistrationConditionGranted); granted != nil && !r.Status.Granted {
 		reason = granted.Reason
 	}
 	if registration.IsFinal(reason) {
-		return fmt.Errorf("the hub has refused it permanently (%s); its agent will retry with a new request", reason)
+		return fmt.Errorf("the hub has refused it permanently (%s); its agent will retry with a new ClusterRegistration", reason)
 	}
 	if a := r.Status.Approval; a != nil && a.Decision == decision {
 		return fmt.Errorf("it is already %s", approvalText(a))
@@ -51,7 +51,7 @@ func checkApproval(r *fleet.ClusterRegistration, cluster *fleet.Cluster, decisio
 	case reason == "":
 		return errors.New("the hub has not reconciled it yet; try again shortly, or check that the hub's controller is running")
 	case conflicts && unreadablePin(cluster):
-		return errors.New("the Cluster's annotation fleet.cattle.io/identity cannot be read: restore it, or remove it to let the next request bind the Cluster again")
+		return errors.New("the Cluster's annotation fleet.cattle.io/identity cannot be read: restore it, or remove it to bind the Cluster to the next ClusterRegistration")
 	case reason != ReasonDenied && !WaitsForPerson(reason):
 		return fmt.Errorf("it is not waiting for approval (%s): %s", reason, endedBy(reason))
 	case conflicts && decision == Approve:

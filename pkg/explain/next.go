@@ -60,7 +60,7 @@ func (v *view) nextWithoutCluster(e Explanation) string {
 func (v *view) nextOfRequest(r Request) string {
 	who := "Request " + r.Name + ": "
 	if unreadablePin(v.Cluster) && r.Reason == ReasonIdentityConflict {
-		return who + "restore the Cluster's fleet.cattle.io/identity annotation, or remove it to let the next request bind the Cluster again."
+		return who + "restore the Cluster's fleet.cattle.io/identity annotation, or remove it to bind the Cluster to the next ClusterRegistration."
 	}
 	text := who + endedBy(r.Reason)
 	if len(r.Commands) > 0 {

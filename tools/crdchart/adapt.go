@@ -20,7 +20,7 @@ func adapt(crd map[string]any) (string, error) {
 	names, _ := spec["names"].(map[string]any)
 	plural, _ := names["plural"].(string)
 	if plural == "" {
-		return "", errors.New("spec.names.plural is missing: this is no CustomResourceDefinition")
+		return "", errors.New("spec.names.plural is missing: this is not a CustomResourceDefinition")
 	}
 	versions, _ := spec["versions"].([]any)
 	for i, version := range versions {

@@ -200,7 +200,7 @@ func TestBadArgumentsAreNamed(t *testing.T) {
 	if err := os.WriteFile(binary, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := run(bad, t.TempDir(), []string{"linux/amd64=" + binary}); err == nil || !strings.Contains(err.Error(), "makes no tag") {
+	if err := run(bad, t.TempDir(), []string{"linux/amd64=" + binary}); err == nil || !strings.Contains(err.Error(), "is not a valid tag") {
 		t.Error(err)
 	}
 }

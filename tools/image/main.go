@@ -22,9 +22,9 @@ import (
 func main() {
 	version := flag.String("version", "dev", "the version, which is also the tag")
 	revision := flag.String("revision", "", "the commit, for the labels")
-	created := flag.Int64("created", 0, "when the images were made, in seconds since 1970")
+	created := flag.Int64("created", 0, "creation time of the images, in Unix seconds")
 	out := flag.String("out", "dist", "the folder to write to")
-	names := flag.String("names", "rancher/fleet,rancher/fleet-agent", "the names of the image, without the tag: by default one for each role, as the charts want them")
+	names := flag.String("names", "rancher/fleet,rancher/fleet-agent", "image names without the tag; by default those that the charts use")
 	program := flag.String("program", "fleet", "what the binary is called in the image")
 	links := flag.String("links", "fleetagent,fleetcontroller", "other names of the binary in the image")
 	archiveOnly := flag.Bool("archive-only", false, "write no OCI layout")

@@ -28,7 +28,7 @@ func writeArchive(path string, r release, image v1.Image) error {
 	for _, repository := range r.Names {
 		tag, err := name.NewTag(repository + ":" + r.Version)
 		if err != nil {
-			return fmt.Errorf("version %q makes no tag: %w", r.Version, err)
+			return fmt.Errorf("version %q is not a valid tag: %w", r.Version, err)
 		}
 		tags[tag] = image
 	}

@@ -46,7 +46,7 @@ func (d defence) tests() string {
 func (d defence) check() error {
 	switch {
 	case d.Name == "":
-		return errors.New("a defence has no name")
+		return errors.New("a safeguard has no name")
 	case d.File == "" || d.Find == "":
 		return fmt.Errorf("%q: file and find are needed", d.Name)
 	case d.Find == d.Replace:
@@ -72,7 +72,7 @@ func parse(text []byte) ([]defence, error) {
 			return nil, fmt.Errorf("defences.yaml: %w", err)
 		}
 		if seen[d.Name] {
-			return nil, fmt.Errorf("defences.yaml: %q stands there twice", d.Name)
+			return nil, fmt.Errorf("defences.yaml: %q is listed twice", d.Name)
 		}
 		seen[d.Name] = true
 	}
@@ -82,7 +82,7 @@ func parse(text []byte) ([]defence, error) {
 // mutate takes the defence out of the text of its file.
 func (d defence) mutate(text string) (string, error) {
 	if n := strings.Count(text, d.Find); n != 1 {
-		return "", fmt.Errorf("%s has its text %d times instead of once: bring the list up to date", d.File, n)
+		return "", fmt.Errorf("%s has its text %d times instead of once: update defences.yaml", d.File, n)
 	}
 	return strings.Replace(text, d.Find, d.Replace, 1), nil
 }

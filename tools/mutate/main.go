@@ -21,9 +21,9 @@ import (
 var listed []byte
 
 func main() {
-	only := flag.String("only", "", "take out only defences whose name matches this regular expression")
-	list := flag.Bool("list", false, "list the defences and do nothing")
-	charts := flag.Bool("charts", false, "take out the defences of the charts, on real control planes, in place of those of the code")
+	only := flag.String("only", "", "remove only the safeguards whose name matches this regular expression")
+	list := flag.Bool("list", false, "only list the safeguards")
+	charts := flag.Bool("charts", false, "remove the safeguards in the charts instead of those in the code; needs real control planes")
 	flag.Parse()
 	if err := run(*only, *charts, *list); err != nil {
 		fmt.Fprintln(os.Stderr, "mutate:", err)
@@ -59,9 +59,9 @@ func run(only string, charts, list bool) error {
 	}
 	switch {
 	case done == 0:
-		return fmt.Errorf("no defence matches %q", only)
+		return fmt.Errorf("no safeguard matches %q", only)
 	case bad > 0:
-		return fmt.Errorf("%d of %d defences can go and no test says so, or are not where the list says", bad, done)
+		return fmt.Errorf("%d of %d safeguards are not covered by a test, or were not found in their file", bad, done)
 	}
 	return nil
 }

@@ -44,7 +44,7 @@ func TestWhatDoesNotCountAsNoticed(t *testing.T) {
 		"no test guards it":           {sum(t, `if !Allowed("friend") { t.Error("out") }`), func(*defence) {}, "no test noticed"},
 		"it does not compile":         {guarded, func(d *defence) { d.Replace = "nothing" }, "did not run"},
 		"it is not there any more":    {guarded, func(d *defence) { d.Find = "gone" }, "0 times"},
-		"it fails for another reason": {guarded, func(d *defence) { d.Says = "a stranger" }, "without saying"},
+		"it fails for another reason": {guarded, func(d *defence) { d.Says = "a stranger" }, "without printing"},
 		"its file is gone":            {guarded, func(d *defence) { d.File = "gone.go" }, "no such file"},
 	} {
 		d := friend()

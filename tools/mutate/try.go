@@ -27,7 +27,7 @@ func try(root string, d defence) (verdict string, ok bool) {
 	}
 	out, err := cmd.CombinedOutput()
 	if err != nil && !bytes.Contains(out, []byte(d.Says)) {
-		return fmt.Sprintf("the tests failed without saying %q: %s", d.Says, lastLines(out, 5)), false
+		return fmt.Sprintf("the tests failed without printing %q: %s", d.Says, lastLines(out, 5)), false
 	}
 	return judge(out, err)
 }

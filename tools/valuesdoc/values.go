@@ -73,7 +73,7 @@ func (w *walk) mapping(node *yaml.Node, prefix string, parent value) {
 func (w *walk) take(v, parent value) {
 	if !v.group {
 		if v.text == "" && v.see == "" {
-			w.errs = append(w.errs, fmt.Errorf("%s has no comment: say above it what it does", v.path))
+			w.errs = append(w.errs, fmt.Errorf("%s has no comment: describe it in a comment above it", v.path))
 		}
 		w.all = append(w.all, v)
 		return

@@ -65,7 +65,7 @@ func (d *demo) agentOf(ctx context.Context, runs *stage.AgentRuns) (stage.AgentR
 			}
 		}
 		done := n == 1 && one.Generation == wanted && deployment.Status.ObservedGeneration == deployment.Generation && deployment.Status.ReadyReplicas == 1
-		return done, fmt.Sprintf("GENERATION %s is wanted, %+v", wanted, runs.All()), nil
+		return done, fmt.Sprintf("expected GENERATION %s, %+v", wanted, runs.All()), nil
 	})
 	return one, err
 }

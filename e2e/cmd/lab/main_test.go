@@ -62,8 +62,8 @@ func TestCallsThatCannotWorkExitWith2AndLeaveNothing(t *testing.T) {
 	requireRefused(t, `"a" is named twice`, "up", "a", "b", "a")
 	requireRefused(t, "logs of failed tests", "up", "failed")
 	requireRefused(t, "binaries", "up", "a", "bin")
-	requireRefused(t, `no command "frobnicate": there are up, load, down, status, build`, "frobnicate")
-	requireRefused(t, `status takes no arguments, and "extra" is one`, "status", "extra")
+	requireRefused(t, `unknown command "frobnicate"; the commands are up, load, down, status, build`, "frobnicate")
+	requireRefused(t, `status takes no arguments, got "extra"`, "status", "extra")
 	requireRefused(t, "build takes no arguments", "build", "extra")
 	requireRefused(t, "see scripts/lab --help", "--frobnicate")
 	for _, command := range []string{"up", "down", "status", "build"} {
@@ -100,7 +100,7 @@ func TestStatusSaysWhoStartedAndDownLeavesDemosAlone(t *testing.T) {
 
 func TestUnknownLinesAndNamesAreErrors(t *testing.T) {
 	_, err := run(t, "up", "--version", "1.12", "hub")
-	require.ErrorContains(t, err, `no Kubernetes line "1.12"`)
+	require.ErrorContains(t, err, `unknown Kubernetes version "1.12"`)
 	_, err = run(t, "down", "nobody")
 	require.ErrorContains(t, err, `no control plane "nobody"`)
 }

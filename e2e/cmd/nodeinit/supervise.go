@@ -103,7 +103,7 @@ func (n *node) reap() {
 		for _, p := range []*program{&n.containerd, &n.kubelet} {
 			if p.pid == pid {
 				p.pid = 0
-				fmt.Fprintf(os.Stderr, "nodeinit: %s ended: exit code %d, signal %d\n", filepath.Base(p.command[0]), status.ExitStatus(), status.Signal())
+				fmt.Fprintf(os.Stderr, "nodeinit: %s exited: exit code %d, signal %d\n", filepath.Base(p.command[0]), status.ExitStatus(), status.Signal())
 			}
 		}
 	}

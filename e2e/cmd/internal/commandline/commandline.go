@@ -62,7 +62,7 @@ func Refusal(c *cli.Context, why string) error {
 func WithoutArguments(action cli.ActionFunc) cli.ActionFunc {
 	return func(c *cli.Context) error {
 		if c.NArg() > 0 {
-			return Refusal(c, fmt.Sprintf("%s takes no arguments, and %q is one", c.Command.Name, c.Args().First()))
+			return Refusal(c, fmt.Sprintf("%s takes no arguments, got %q", c.Command.Name, c.Args().First()))
 		}
 		return action(c)
 	}
@@ -77,7 +77,7 @@ func refuseUnknown(c *cli.Context) error {
 	for _, command := range c.App.VisibleCommands() {
 		known = append(known, command.Name)
 	}
-	return Refusal(c, fmt.Sprintf("no command %q: there are %s", c.Args().First(), strings.Join(known, ", ")))
+	return Refusal(c, fmt.Sprintf("unknown command %q; the commands are %s", c.Args().First(), strings.Join(known, ", ")))
 }
 
 func refuseFlags(c *cli.Context, err error, _ bool) error {
