@@ -190,8 +190,9 @@ func (c *ControlPlane) start(ctx context.Context, spec proc.Spec) error {
 	}
 	spec.Log, spec.Detached = c.Log(spec.Name), c.state.Detached
 	if c.state.StartedBy == ByTest {
-		// Tests have several control planes on few cores. What is measured keeps the settings that Kubernetes comes with.
-		spec.Env = append(spec.Env, lessCollecting)
+		// Tests run many control planes on few cores, where one thread each saves a fifth of the CPU time. Benchmarks keep
+		// the defaults.
+		spec.Env = append(spec.Env, lessCollecting, "GOMAXPROCS=1")
 	}
 	p, err := proc.Start(context.WithoutCancel(ctx), spec)
 	if err != nil {
