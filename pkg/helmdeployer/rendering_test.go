@@ -129,6 +129,24 @@ func TestTemplatesBehaveAsInHelm4(t *testing.T) {
 	}
 }
 
+func TestHelm4FunctionsWorkInsideTpl(t *testing.T) {
+	const call = `{{ mustToYaml "x" }}`
+	for template, want := range map[string]string{
+		`{{ tpl .Values.text . }}`:                    "x",
+		`{{ tpl (toYaml .Values.list) . }}`:           "- 'x'",
+		`{{ tpl (.Files.Get "file.txt") . | trim }}`:  "a = 1",
+		`{{ tpl .Values.text . }} {{ .Values.text }}`: "x " + call,
+	} {
+		objects, _, err := renderedKeys(t, fileTexts{
+			"Chart.yaml": appChartYAML, "values.yaml": "sub: {text: '" + call + "', list: ['" + call + "']}",
+			"charts/sub/Chart.yaml": subChartYAML, "charts/sub/file.txt": `{{ dict "a" 1 | mustToToml }}`,
+			"charts/sub/templates/a.yaml": configMap("a", "|-\n    "+template),
+		}.job())
+		assert.NoError(t, err, template)
+		assert.Equal(t, "a="+want, objects)
+	}
+}
+
 // The expected values are what Helm 4.2 renders.
 func TestNullDefaultsAreDropped(t *testing.T) {
 	for values, want := range map[string]string{

@@ -2,11 +2,15 @@ package render
 
 import (
 	"bytes"
+	"maps"
+	"regexp"
 	"slices"
+	"strings"
 	"text/template/parse"
 
 	"helm.sh/helm/v3/pkg/chart"
 	"helm.sh/helm/v3/pkg/chartutil"
+	"helm.sh/helm/v3/pkg/engine"
 
 	"github.com/rancher/fleet/pkg/userfile"
 )
@@ -29,24 +33,99 @@ const helm4Functions = `
 func mapHelm4Functions(c *chart.Chart) {
 	used := false
 	for _, file := range c.Templates {
-		calls := findHelm4Calls(file.Data)
-		if len(calls) == 0 {
-			continue
-		}
-		var text []byte
-		end := 0
-		for _, call := range calls {
-			text = append(text, file.Data[end:call.Pos]...)
-			text = append(text, `include "fleet.cattle.io/`+call.Ident+`"`...)
-			end = int(call.Pos) + len(call.Ident)
-		}
-		file.Data, used = append(text, file.Data[end:]...), true
+		mapped := mapHelm4Calls(file.Data)
+		file.Data, used = mapped, used || len(mapped) != len(file.Data)
 	}
 	if used {
-		c.Templates = append(c.Templates, &chart.File{Name: "templates/_fleet-helm4-functions.tpl", Data: []byte(helm4Functions)})
+		defineHelm4Functions(c)
 	}
 	for _, subchart := range c.Dependencies() {
 		mapHelm4Functions(subchart)
+	}
+}
+
+func defineHelm4Functions(c *chart.Chart) {
+	c.Templates = append(c.Templates, &chart.File{Name: "templates/_fleet-helm4-functions.tpl", Data: []byte(helm4Functions)})
+}
+
+// helm4Include is what replaces a function's name. A raw string survives toYaml and toJson on the way to tpl.
+func helm4Include(function string) string { return "include `fleet.cattle.io/" + function + "`" }
+
+// mapHelm4Calls returns a template with the calls replaced. It does not modify its argument.
+func mapHelm4Calls(template []byte) []byte {
+	var text []byte
+	end := 0
+	for _, call := range findHelm4Calls(template) {
+		text = append(append(text, template[end:call.Pos]...), helm4Include(call.Ident)...)
+		end = int(call.Pos) + len(call.Ident)
+	}
+	if text == nil {
+		return template
+	}
+	return append(text, template[end:]...)
+}
+
+var undefinedHelm4Function = regexp.MustCompile(`function "mustTo(Yaml|Toml)" not defined`)
+
+// renderAsHelm4 runs the engine. Which values and files a chart passes to tpl is only known while it renders, so their calls
+// are replaced only after tpl has failed on one.
+func renderAsHelm4(e engine.Engine, c *chart.Chart, values func() (chartutil.Values, error)) (map[string]string, error) {
+	top, err := values()
+	if err != nil {
+		return nil, err
+	}
+	files, err := e.Render(c, top)
+	if err == nil || !undefinedHelm4Function.MatchString(err.Error()) {
+		return files, err
+	}
+	if top, err = values(); err != nil { // templates can modify them
+		return nil, err
+	}
+	top["Values"] = mapHelm4Values(top["Values"])
+	mapHelm4Files(c)
+	defineHelm4Functions(c)
+	files, err = e.Render(c, top)
+	// Text that was not passed to tpl must come out unchanged.
+	restore := strings.NewReplacer(helm4Include("mustToYaml"), "mustToYaml", helm4Include("mustToToml"), "mustToToml")
+	for name, text := range files {
+		files[name] = restore.Replace(text)
+	}
+	return files, err
+}
+
+// mapHelm4Values returns a copy of a value with the calls in its strings replaced.
+func mapHelm4Values(value any) any {
+	switch value := value.(type) {
+	case string:
+		return string(mapHelm4Calls([]byte(value)))
+	case chartutil.Values:
+		return chartutil.Values(mapHelm4Table(value))
+	case map[string]any:
+		return mapHelm4Table(value)
+	case []any:
+		items := slices.Clone(value)
+		for i, item := range items {
+			items[i] = mapHelm4Values(item)
+		}
+		return items
+	}
+	return value
+}
+
+func mapHelm4Table(values map[string]any) map[string]any {
+	mapped := maps.Clone(values)
+	for key, value := range mapped {
+		mapped[key] = mapHelm4Values(value)
+	}
+	return mapped
+}
+
+func mapHelm4Files(c *chart.Chart) {
+	for _, file := range c.Files {
+		file.Data = mapHelm4Calls(file.Data)
+	}
+	for _, subchart := range c.Dependencies() {
+		mapHelm4Files(subchart)
 	}
 }
 

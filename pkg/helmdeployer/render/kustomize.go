@@ -37,6 +37,8 @@ type kustomization struct {
 	// manifests are the files that kustomize parses, and budget counts kustomizations and inline YAML. check fills them.
 	manifests map[string]bool
 	budget    userfile.Budget
+	// used are the files that the last run read.
+	used map[string]bool
 }
 
 // findKustomization finds the kustomization of a bundle; nil means that it has none.
@@ -78,7 +80,8 @@ func (k *kustomization) run(rendered []*unstructured.Unstructured) ([]*unstructu
 			return nil, err
 		}
 	}
-	checked := &checkedFiles{FileSystem: files, manifests: k.manifests}
+	k.used = map[string]bool{}
+	checked := &checkedFiles{FileSystem: files, manifests: k.manifests, used: k.used}
 	built, err := k.build(checked)
 	if err = cmp.Or(checked.err, err); err != nil {
 		return nil, fmt.Errorf("kustomize: %w", err)

@@ -20,7 +20,9 @@ type checkedFiles struct {
 	filesys.FileSystem
 	// manifests are the files that kustomize parses. The others are input for generators, and keep their bytes.
 	manifests map[string]bool
-	budget    userfile.Budget
+	// used collects the names of the files that were read.
+	used   map[string]bool
+	budget userfile.Budget
 	// err is the first rejection. Kustomize would replace it with a message about a missing folder.
 	err error
 }
@@ -35,6 +37,7 @@ func (c *checkedFiles) ReadFile(name string) ([]byte, error) {
 		return nil, err
 	}
 	name = strings.TrimPrefix(name, kustomizeRoot+"/")
+	c.used[name] = true
 	if err = checkSize(&c.budget, data); err == nil && (c.manifests[name] || isKustomization(path.Base(name))) {
 		data, err = asYAML(data)
 	}

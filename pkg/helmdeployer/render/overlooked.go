@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/rancher/fleet/pkg/content"
 	"github.com/rancher/fleet/pkg/userfile"
@@ -67,4 +68,40 @@ func (b *Bundle) foldersInUse(files []content.File) []string {
 		}
 	}
 	return folders
+}
+
+// unlistedManifests warns about manifests in the folder of a kustomization that ran, if no kustomization lists them. They do
+// not count as skipped: removing an entry is how kustomize users delete objects.
+func (b *Bundle) unlistedManifests() (warnings []string) {
+	k := b.kustomize
+	if k == nil {
+		return nil
+	}
+	kustomizations := map[string]string{}
+	for _, file := range k.files {
+		if isKustomization(path.Base(file.Name)) {
+			kustomizations[path.Dir(file.Name)] = file.Name
+		}
+	}
+	others := slices.Concat(nestedFolders(k.files))
+	if !b.generatedChart {
+		others = append(others, "templates/", "crds/", "charts/")
+	}
+	for _, file := range k.files {
+		if k.used[file.Name] || k.manifests[file.Name] || !isYAML(file.Name) || isKustomization(path.Base(file.Name)) || objectsPerDocument(file.Data) == 0 {
+			continue
+		}
+		folder := path.Dir(file.Name)
+		for folder != "." && kustomizations[folder] == "" {
+			folder = path.Dir(folder)
+		}
+		// Only a folder below the kustomization's hides the file: the kustomization itself may be in overlays/.
+		hidden := slices.ContainsFunc(others, func(other string) bool {
+			return strings.HasPrefix(file.Name, other) && len(other) > len(slashed(folder))
+		})
+		if k.used[kustomizations[folder]] && !hidden && !Mentions(b.Chart, `"`+file.Name+`"`) {
+			warnings = append(warnings, fmt.Sprintf("skipped %.120q: add it to %.120q, or list it in .fleetignore", file.Name, kustomizations[folder]))
+		}
+	}
+	return warnings
 }

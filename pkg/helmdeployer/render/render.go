@@ -104,6 +104,10 @@ func runTemplates(c *chart.Chart, in Context) (map[string]string, error) {
 	if required, actual := c.Metadata.KubeVersion, capabilities.KubeVersion.String(); required != "" && !chartutil.IsCompatibleRange(required, actual) {
 		return nil, fmt.Errorf("chart requires kubeVersion: %s which is incompatible with Kubernetes %s", required, actual)
 	}
+	return renderAsHelm4(in.Engine, c, func() (chartutil.Values, error) { return renderValues(c, in, capabilities) })
+}
+
+func renderValues(c *chart.Chart, in Context, capabilities *chartutil.Capabilities) (chartutil.Values, error) {
 	// Helm's validation follows schema references to any file or address. The deployer validates the values itself.
 	const skipSchemaValidation = true
 	values, err := chartutil.ToRenderValuesWithSchemaValidation(c, in.Values, in.Release, capabilities, skipSchemaValidation)
@@ -115,7 +119,7 @@ func runTemplates(c *chart.Chart, in Context) (map[string]string, error) {
 		return nil, err
 	}
 	DropNullDefaults(c, coalesced, in.Values)
-	return in.Engine.Render(c, values)
+	return values, nil
 }
 
 // readTemplates parses the output of the templates, split into documents by Helm's more lenient rules.
@@ -164,6 +168,7 @@ func (r *Result) postRender() (err error) {
 	if r.Objects, err = f.collect(r.Objects); err != nil {
 		return err
 	}
+	r.Warnings = append(r.Warnings, f.Bundle.unlistedManifests()...)
 	if err := r.separateHooks(); err != nil {
 		return err
 	}
