@@ -113,7 +113,9 @@ func watchFailed(session Session) cache.WatchErrorHandlerWithContext {
 func lighten(obj any) (any, error) {
 	if bd, ok := obj.(*fleet.BundleDeployment); ok {
 		bd.ManagedFields = nil
-		bd.Spec.StagedOptions = fleet.BundleDeploymentOptions{}
+		if bd.Spec.StagedDeploymentID == bd.Spec.DeploymentID {
+			bd.Spec.StagedOptions = fleet.BundleDeploymentOptions{}
+		}
 	}
 	return obj, nil
 }

@@ -21,7 +21,7 @@ func FuzzReadValues(f *testing.F) {
 		if !matches {
 			hash = "0" + hash
 		}
-		read, err := readValues(map[string][]byte{keyValues: values, keyStagedValues: staged}, hash)
+		read, err := readValues(map[string][]byte{keyValues: values, keyStagedValues: staged}, keyValues, hash)
 		if !matches {
 			assert.ErrorContains(t, err, "hash mismatch")
 		}

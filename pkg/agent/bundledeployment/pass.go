@@ -25,6 +25,8 @@ type pass struct {
 	release  *helmdeployer.Release
 	deployed bool
 	failures int
+	// staged is set if bd is the result of stagedVersion, which is only rendered.
+	staged bool
 	// valuesFromHash is the hash of the helm.valuesFrom sources; empty if there are none or they are unreadable.
 	valuesFromHash string
 }

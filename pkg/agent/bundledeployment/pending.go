@@ -11,6 +11,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/deployment"
 	"github.com/rancher/fleet/pkg/helmdeployer"
 )
 
@@ -33,18 +34,38 @@ func (r *Reconciler) withHandover(ctx context.Context, session *attached, name s
 // pendingJobs implements helmdeployer.Pending.
 func (r *Reconciler) pendingJobs(ctx context.Context, session *attached, pruning string, visit func(helmdeployer.Job, error)) error {
 	for _, bd := range session.all() {
-		if bd.Name == pruning || !isPending(bd) || isAgent(bd, session) {
+		if bd.Name == pruning || isAgent(bd, session) {
 			continue
 		}
-		if err := r.visitPending(ctx, session, pruning, bd, visit); err != nil {
-			return err
+		if isPending(bd) {
+			if err := r.visitPending(ctx, &pass{session: session, bd: bd}, pruning, visit); err != nil {
+				return err
+			}
+		}
+		if staged := stagedVersion(bd); staged != nil {
+			if err := r.visitPending(ctx, &pass{session: session, bd: staged, staged: true}, pruning, visit); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
 }
 
+// stagedVersion returns a BundleDeployment as it will be once a rollout or a pause no longer holds its next version back. It
+// returns nil if there is no such version, or if it is in OCI storage, where the agent may have no access to it yet.
+func stagedVersion(bd *fleet.BundleDeployment) *fleet.BundleDeployment {
+	if bd.DeletionTimestamp != nil || bd.Spec.StagedDeploymentID == "" || bd.Spec.StagedDeploymentID == bd.Spec.DeploymentID ||
+		len(deployment.Artifacts(bd)) > 0 {
+		return nil
+	}
+	staged := *bd
+	staged.Spec.DeploymentID, staged.Spec.Options = bd.Spec.StagedDeploymentID, bd.Spec.StagedOptions
+	return &staged
+}
+
 // visitPending loads a pending bundle for the bundle that prunes. It fails if the hub is unreachable: nothing is deleted in doubt.
-func (r *Reconciler) visitPending(ctx context.Context, session *attached, pruning string, bd *fleet.BundleDeployment, visit func(helmdeployer.Job, error)) error {
+func (r *Reconciler) visitPending(ctx context.Context, other *pass, pruning string, visit func(helmdeployer.Job, error)) error {
+	session, bd := other.session, other.bd
 	unavailable := helmdeployer.Job{Name: bd.Name, Options: bd.Spec.Options}
 	done, ok := r.Quarantine.BeginPreview(pruning, bd.Name, bd.Spec.DeploymentID)
 	if !ok {
@@ -52,7 +73,7 @@ func (r *Reconciler) visitPending(ctx context.Context, session *attached, prunin
 		return nil
 	}
 	defer done()
-	other := &pass{Reconciler: r, session: session, bd: bd, status: bd.Status, log: logrus.WithField("bundleDeployment", bd.Namespace+"/"+bd.Name)}
+	other.Reconciler, other.status, other.log = r, bd.Status, logrus.WithField("bundleDeployment", bd.Namespace+"/"+bd.Name)
 	job, err := other.job(ctx)
 	if err != nil {
 		if _, err := session.Deployment(ctx, bd.Namespace, bd.Name); err != nil && !apierrors.IsNotFound(err) {

@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/helmdeployer"
@@ -141,6 +143,31 @@ func TestPendingJobs(t *testing.T) {
 
 	w.refuse("get", deployments, unreachable)
 	assert.Error(t, w.pendingJobs(t.Context(), w.session(), "app", visit))
+}
+
+func TestPendingJobsIncludeVersionsThatARolloutHoldsBack(t *testing.T) {
+	w := start(t)
+	const values = `{"replicas":2}`
+	hash := w.putValues("receiver", values)
+	w.hub.Put("/secrets", &corev1.Secret{
+		ObjectMeta: metav1.ObjectMeta{Namespace: clusterNamespace, Name: "receiver"}, Data: map[string][]byte{keyStagedValues: []byte(values)},
+	})
+	next := w.putContent("next")
+	w.put("receiver", func(bd *fleet.BundleDeployment) {
+		bd.Labels[fleet.ContentNameLabel] = next.ID()
+		bd.Spec.StagedDeploymentID, bd.Spec.StagedOptions.DefaultNamespace, bd.Spec.ValuesHash = next.ID()+":options", "next", hash
+	})
+	w.isDeployed("receiver")
+	w.eventually("the cache has the status", func() bool { return w.session().get("receiver").Status.Ready })
+	var jobs []helmdeployer.Job
+	require.NoError(t, w.pendingJobs(t.Context(), w.session(), "app", func(job helmdeployer.Job, err error) {
+		assert.NoError(t, err)
+		jobs = append(jobs, job)
+	}))
+	require.Len(t, jobs, 1)
+	assert.Equal(t, "next", string(jobs[0].Files[0].Data))
+	assert.Equal(t, "next", jobs[0].Options.DefaultNamespace)
+	assert.EqualValues(t, 2, jobs[0].Options.Helm.Values.Data["replicas"])
 }
 
 func TestAnUpgradeThatPrunesIsPostponedWithoutHoldingAWorker(t *testing.T) {

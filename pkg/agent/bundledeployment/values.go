@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"fmt"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
@@ -28,7 +27,11 @@ func (p *pass) options(ctx context.Context) (fleet.BundleDeploymentOptions, erro
 	if err != nil {
 		return options, &fromHub{fmt.Errorf("Secret %s/%s with the Helm values: %w", p.bd.Namespace, p.bd.Name, err)}
 	}
-	values, err := readValues(secret.Data, p.bd.Spec.ValuesHash)
+	key := keyValues
+	if p.staged {
+		key = keyStagedValues
+	}
+	values, err := readValues(secret.Data, key, p.bd.Spec.ValuesHash)
 	if err != nil {
 		return options, &fromHub{fmt.Errorf("Secret %s/%s: %w", p.bd.Namespace, p.bd.Name, err)}
 	}
@@ -40,20 +43,20 @@ func (p *pass) options(ctx context.Context) (fleet.BundleDeploymentOptions, erro
 }
 
 // readValues reads the values of a Secret whose hash is known. An error never repeats any of them.
-func readValues(data map[string][]byte, hash string) (*fleet.GenericMap, error) {
+func readValues(data map[string][]byte, key, hash string) (*fleet.GenericMap, error) {
 	sum := sha256.New()
 	sum.Write(data[keyValues])
 	sum.Write(data[keyStagedValues])
 	if have := hex.EncodeToString(sum.Sum(nil)); have != hash {
 		return nil, fmt.Errorf("retrying, hash mismatch between secret and bundledeployment: %s is not %.64s", have, hash)
 	}
-	if len(data[keyValues]) == 0 {
+	if len(data[key]) == 0 {
 		return nil, nil
 	}
 	values := &fleet.GenericMap{}
-	if err := json.Unmarshal(data[keyValues], values); err != nil {
+	if err := json.Unmarshal(data[key], values); err != nil {
 		// The decoder may quote what it stumbled over.
-		return nil, errors.New("key values is not a JSON object")
+		return nil, fmt.Errorf("key %s is not a JSON object", key)
 	}
 	return values, nil
 }
