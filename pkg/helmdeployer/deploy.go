@@ -153,7 +153,10 @@ func (op *operation) openBundle() error {
 		}
 		in.Fetched = fetched
 	}
-	var err error
+	err := reserve(op.ctx, inputSize(in.Files, in.Fetched))
+	if err != nil {
+		return err
+	}
 	if op.bundle, err = render.Prepare(in); err != nil {
 		return err
 	}

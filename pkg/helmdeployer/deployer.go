@@ -9,6 +9,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/rancher/fleet/pkg/helmdeployer/cluster"
+	"github.com/rancher/fleet/pkg/helmdeployer/history"
 )
 
 // Config is what a Deployer needs.
@@ -33,6 +34,7 @@ type Deployer struct {
 	cluster *cluster.Cluster
 	turns   turns
 	loaded  *loaded
+	lister  *history.Lister
 	known   known
 	trusted trusted
 	seals   seals
@@ -50,7 +52,7 @@ func New(cfg Config) (*Deployer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Deployer{cfg: cfg, cluster: connected, loaded: newLoaded(maxLoaded), seals: seals{ask: cfg.Key}}, nil
+	return &Deployer{cfg: cfg, cluster: connected, loaded: newLoaded(maxLoaded), lister: history.NewLister(), seals: seals{ask: cfg.Key}}, nil
 }
 
 // self are the connections of the agent itself.

@@ -44,17 +44,24 @@ type fact struct {
 
 // List finds the releases of this agent: by the annotations of their charts, never by a name.
 func (d *Deployer) List(ctx context.Context) ([]Deployed, error) {
+	return d.list(ctx, func(history.Entry) bool { return false })
+}
+
+func (d *Deployer) list(ctx context.Context, skip func(history.Entry) bool) ([]Deployed, error) {
 	self, err := d.self()
 	if err != nil {
 		return nil, err
 	}
-	entries, err := history.Newest(ctx, self.Metadata)
+	entries, err := d.lister.Newest(ctx, self.Metadata)
 	if err != nil {
 		return nil, err
 	}
 	d.known.keep(entries)
 	var found []Deployed
 	for _, entry := range entries {
+		if skip(entry) {
+			continue
+		}
 		known, ok := d.known.get(entry)
 		if !ok {
 			excerpt, err := history.ReadExcerpt(ctx, self.Kube.CoreV1(), entry.ID)
@@ -81,7 +88,11 @@ func (d *Deployer) List(ctx context.Context) ([]Deployed, error) {
 
 // of are the releases of one bundle.
 func (d *Deployer) of(ctx context.Context, bundleID string) ([]Deployed, error) {
-	all, err := d.List(ctx)
+	// What this process wrote for other bundles need not be read.
+	all, err := d.list(ctx, func(entry history.Entry) bool {
+		owner, revision := d.trusted.newest(entry.Namespace, entry.Name)
+		return revision == entry.Revision && owner.BundleID != bundleID
+	})
 	if err != nil {
 		return nil, fmt.Errorf("looking for the releases of bundle %.120q: %w", bundleID, err)
 	}

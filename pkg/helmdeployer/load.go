@@ -21,6 +21,9 @@ func (d *Deployer) Load(ctx context.Context, releaseID string, owner Owner) (Rel
 	if err != nil {
 		return Release{}, err
 	}
+	if err := reserve(ctx, d.loaded.manifestSize(id.String())); err != nil {
+		return Release{}, err
+	}
 	if objects, ok := d.loaded.get(id.String()); ok {
 		return Release{ID: id.String(), Namespace: id.Namespace, Objects: objects}, nil
 	}
@@ -44,6 +47,9 @@ func (d *Deployer) Load(ctx context.Context, releaseID string, owner Owner) (Rel
 		if agrees && (!d.isStrict() || d.isSealed(ctx, id.Namespace, id.Name, found)) {
 			d.trusted.add(owner, found)
 		}
+	}
+	if err := reserve(ctx, len(found.Manifest)); err != nil {
+		return Release{}, err
 	}
 	return d.read(found)
 }
@@ -94,7 +100,7 @@ func (d *Deployer) read(found *release.Release) (Release, error) {
 		return Release{ID: id.String(), Namespace: id.Namespace}, fmt.Errorf("release %s: %w", id, err)
 	}
 	d.place(objects, found.Namespace)
-	d.loaded.put(id.String(), objects)
+	d.loaded.put(id.String(), objects, len(found.Manifest))
 	return Release{ID: id.String(), Namespace: found.Namespace, Objects: objects}, nil
 }
 

@@ -26,8 +26,9 @@ type loaded struct {
 }
 
 type entry struct {
-	id     string
-	packed []byte
+	id           string
+	packed       []byte
+	manifestSize int
 }
 
 func newLoaded(limit int) *loaded {
@@ -48,7 +49,17 @@ func (l *loaded) get(id string) ([]*unstructured.Unstructured, bool) {
 	return objects, err == nil
 }
 
-func (l *loaded) put(id string, objects []*unstructured.Unstructured) {
+// manifestSize returns 0 for a release that is not cached.
+func (l *loaded) manifestSize(id string) int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if element := l.byID[id]; element != nil {
+		return element.Value.(*entry).manifestSize
+	}
+	return 0
+}
+
+func (l *loaded) put(id string, objects []*unstructured.Unstructured, manifestSize int) {
 	packed, err := packObjects(objects)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -58,7 +69,7 @@ func (l *loaded) put(id string, objects []*unstructured.Unstructured) {
 	if err != nil || len(packed) > l.limit {
 		return
 	}
-	l.byID[id] = l.order.PushFront(&entry{id: id, packed: packed})
+	l.byID[id] = l.order.PushFront(&entry{id: id, packed: packed, manifestSize: manifestSize})
 	l.size += len(packed)
 	for l.size > l.limit {
 		l.remove(l.order.Back())

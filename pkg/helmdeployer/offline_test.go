@@ -54,7 +54,7 @@ func TestLoadedReleasesAreBounded(t *testing.T) {
 	require.Positive(t, one)
 	small := newLoaded(2*one + one/2)
 	for _, id := range []string{"a/a:1", "a/a:2", "a/a:3"} {
-		small.put(id, got.Objects)
+		small.put(id, got.Objects, 0)
 	}
 	_, ok := small.get("a/a:1")
 	assert.False(t, ok)

@@ -144,6 +144,11 @@ func (d *Deployer) uninstallLocked(ctx context.Context, release Deployed, unseal
 	if err != nil {
 		return nil, nil, err
 	}
+	if newest := records.Newest(); newest != nil {
+		if err := reserve(ctx, len(newest.Manifest)); err != nil {
+			return nil, nil, err
+		}
+	}
 	notes, known := d.lastNotes(ctx, records, release, revision)
 	if !known && !unsealed && d.isStrict() && !d.trusted.isNamed(release) && records.Newest() != nil {
 		return nil, nil, unproven(release)

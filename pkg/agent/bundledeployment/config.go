@@ -126,6 +126,8 @@ type Pace struct {
 	Handover time.Duration
 	// Patience is how long a call of the deployer may wait until another worker takes its place.
 	Patience time.Duration
+	// Reservation is how long a large bundle may keep other large ones waiting.
+	Reservation time.Duration
 	// Spread is the time over which all are looked at after an interruption.
 	Spread time.Duration
 	// Stuck ends a call of the deployer, beyond what the bundle itself asks for. Drain is how long such a call may still
@@ -142,11 +144,12 @@ func (p Pace) withDefaults() Pace {
 		&p.DisruptiveFirst: 15 * time.Second, &p.DisruptiveMax: time.Hour,
 		&p.AmendFirst: time.Second, &p.AmendMax: 5 * time.Minute, &p.AmendQuiet: 10 * time.Minute,
 		&p.Unwatched: time.Minute, &p.Forbidden: 2 * time.Minute,
-		&p.SecondLook: time.Second,
-		&p.Handover:   2 * time.Second,
-		&p.Patience:   3 * time.Second,
-		&p.Spread:     5 * time.Second,
-		&p.Stuck:      15 * time.Minute, &p.Drain: 4 * time.Second, &p.Abandon: 10 * time.Second,
+		&p.SecondLook:  time.Second,
+		&p.Handover:    2 * time.Second,
+		&p.Patience:    3 * time.Second,
+		&p.Reservation: 30 * time.Second,
+		&p.Spread:      5 * time.Second,
+		&p.Stuck:       15 * time.Minute, &p.Drain: 4 * time.Second, &p.Abandon: 10 * time.Second,
 		&p.Report: 10 * time.Second,
 	} {
 		if *value <= 0 {

@@ -75,11 +75,14 @@ type lender struct {
 	waits int
 	timer *time.Timer
 	back  func()
+	// reservation is released together with the worker. It may be nil.
+	reservation *reservation
 }
 
 // lending makes the context of a call. What it returns besides ends the lending; the worker goes on by itself then.
 func (r *Reconciler) lending(ctx context.Context) (context.Context, func()) {
 	l := &lender{Reconciler: r}
+	l.reservation, _ = ctx.Value(reservationKey{}).(*reservation)
 	return helmdeployer.OnWait(ctx, l.begin), l.close
 }
 
@@ -96,11 +99,13 @@ func (l *lender) begin() (ended func()) {
 func (l *lender) lend() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	switch {
-	case l.over || l.waits == 0 || l.back != nil:
-	case l.lent.take():
+	if l.over || l.waits == 0 || l.back != nil {
+		return
+	}
+	l.reservation.release()
+	if l.lent.take() {
 		l.back = l.queue.Lend()
-	default:
+	} else {
 		l.timer.Reset(l.Pace.Patience)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sirupsen/logrus"
+	"golang.org/x/sync/semaphore"
 	"k8s.io/utils/clock"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
@@ -25,6 +26,7 @@ type Reconciler struct {
 	contents *contents
 	owners   *owners
 	lent     *lent
+	large    *semaphore.Weighted
 
 	valuesWatches *valuesWatches
 
@@ -47,6 +49,7 @@ func New(c Config) *Reconciler {
 		c.Workers = DefaultWorkers
 	}
 	r := &Reconciler{Config: c, memory: newMemory(), waiting: newWaiting(), contents: newContents(), owners: newOwners(), lent: newLent(c.Workers)}
+	r.large = semaphore.NewWeighted(largeBundlesTotal)
 	r.queue = kube.NewQueue("bundledeployments", c.Workers, c.Pace.RetryFirst, c.Pace.RetryMax, r.reconcile)
 	r.valuesWatches = newValuesWatches(c.Local, r.queue.Add)
 	return r
@@ -118,6 +121,8 @@ func (r *Reconciler) reconcile(ctx context.Context, name string) error {
 		return nil // the next session begins with a look at all of them
 	}
 	log := logrus.WithField("bundleDeployment", session.Namespace+"/"+name)
+	ctx, release := r.withReservation(ctx)
+	defer release()
 	bd := session.get(name)
 	if bd == nil {
 		r.valuesWatches.set(ctx, name, nil)

@@ -20,7 +20,7 @@ var serverFields = []string{"name", "namespace", "generateName", "creationTimest
 // normal brings both sides of a comparison into the same form. The live side is shallow: only what differs from the
 // object is copied, and nothing below may be changed.
 func normal(key Key, desired, live *unstructured.Unstructured) (want, have map[string]any, kind shape) {
-	want = runtime.DeepCopyJSON(withoutNull(desired.Object).(map[string]any))
+	want = withoutNull(desired.Object).(map[string]any)
 	for _, field := range []string{"apiVersion", "kind", "status"} {
 		delete(want, field)
 	}
@@ -43,7 +43,7 @@ func normal(key Key, desired, live *unstructured.Unstructured) (want, have map[s
 	return want, have, kind
 }
 
-// withoutNull is a value without the fields that are null: to the server they say that nothing is set.
+// withoutNull is a deep copy of a value without the fields that are null: to the server they say that nothing is set.
 func withoutNull(value any) any {
 	switch value := value.(type) {
 	case map[string]any:

@@ -66,9 +66,15 @@ func (c *Client) get(info *resource.Info) (*unstructured.Unstructured, error) {
 	return live, err
 }
 
-// applicable returns a copy of a declared object that is fit for server-side apply.
+// applicable returns a declared object in a form that is fit for server-side apply. Only the top two levels are copied,
+// because schemas can be very large.
 func applicable(declared *unstructured.Unstructured) *unstructured.Unstructured {
-	object := declared.DeepCopy()
+	object := &unstructured.Unstructured{Object: maps.Clone(declared.Object)}
+	for name, value := range object.Object {
+		if fields, ok := value.(map[string]any); ok {
+			object.Object[name] = maps.Clone(fields)
+		}
+	}
 	// Manifests exported from a cluster carry these. Apply rejects them or treats them as preconditions.
 	for _, field := range []string{"managedFields", "resourceVersion", "uid", "creationTimestamp", "generation", "selfLink"} {
 		unstructured.RemoveNestedField(object.Object, "metadata", field)

@@ -131,7 +131,7 @@ func annotate(c *chart.Chart, annotations map[string]string) error {
 // Mentions says whether a chart, or one that it depends on, has a text in its templates.
 func Mentions(c *chart.Chart, text string) bool {
 	for _, file := range c.Templates {
-		if strings.Contains(string(file.Data), text) {
+		if bytes.Contains(file.Data, []byte(text)) {
 			return true
 		}
 	}

@@ -28,7 +28,8 @@ func Defined(object *unstructured.Unstructured) []Kind {
 		return value
 	}
 	group, kind, plural := text("spec", "group"), text("spec", "names", "kind"), text("spec", "names", "plural")
-	versions, _, _ := unstructured.NestedSlice(object.Object, "spec", "versions")
+	value, _, _ := unstructured.NestedFieldNoCopy(object.Object, "spec", "versions") // they contain the schemas
+	versions, _ := value.([]any)
 	var kinds []Kind
 	for _, version := range versions {
 		fields, _ := version.(map[string]any)
