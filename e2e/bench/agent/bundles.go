@@ -86,7 +86,11 @@ func (b *bed) fill(ctx context.Context, size int) error {
 
 // awaitReady waits until a bundle is Ready on the cluster.
 func (b *bed) awaitReady(ctx context.Context, name string) error {
-	return stage.AwaitEvery(ctx, betweenLooks, "bundle "+name+" to be ready", func(ctx context.Context) (bool, string, error) {
+	return b.awaitReadyEvery(ctx, betweenLooks, name)
+}
+
+func (b *bed) awaitReadyEvery(ctx context.Context, interval time.Duration, name string) error {
+	return stage.AwaitEvery(ctx, interval, "bundle "+name+" to be ready", func(ctx context.Context) (bool, string, error) {
 		bundle, err := stage.Get[fleet.Bundle](ctx, b.Hub.Hub, stage.Bundles, stage.Workspace, name)
 		if err != nil || bundle == nil {
 			return false, "no bundle", err

@@ -48,7 +48,12 @@ type bed struct {
 
 // Measure raises a hub and a cluster, has the cluster join, delivers bundles and removes both.
 func Measure(ctx context.Context, o Options) (Run, error) {
-	return bench.On(ctx, o.Hub, func(ctx context.Context, h *bench.Hub) (run Run, err error) {
+	return onBed(ctx, o, (*bed).measure)
+}
+
+// onBed runs measure with a new hub and a new cluster. Its last argument finds the agent's process.
+func onBed[R any](ctx context.Context, o Options, measure func(*bed, context.Context, func() (*proc.Process, error)) (R, error)) (R, error) {
+	return bench.On(ctx, o.Hub, func(ctx context.Context, h *bench.Hub) (run R, err error) {
 		plane, err := bench.StartCluster(ctx, o.Hub)
 		if err != nil {
 			return run, err
@@ -66,7 +71,7 @@ func Measure(ctx context.Context, o Options) (Run, error) {
 		b.records = map[string]*bench.Record{
 			onHub: bench.NewRecord(h, bench.IsHubWrite), onCluster: bench.RecordOf(plane.AuditLog(), bench.IsHubWrite),
 		}
-		return b.measure(ctx, func() (*proc.Process, error) {
+		return measure(b, ctx, func() (*proc.Process, error) {
 			for _, p := range n.Agents(stage.SystemNamespace) {
 				return p, nil
 			}

@@ -29,6 +29,7 @@ var benchmarks = []struct {
 	{"fanout", bench.Compare[fanout.Report]},
 	{"ready", bench.Compare[fanout.ReadyReport]},
 	{"agent", bench.Compare[agent.Report]},
+	{"agent-load", bench.Compare[agent.LoadReport]},
 	{"git", bench.Compare[gitops.Report]},
 }
 

@@ -23,6 +23,7 @@ func agentCommand() *cli.Command {
 			&cli.IntSliceFlag{Name: "releases", Usage: "release counts at which to measure memory, comma-separated", Value: cli.NewIntSlice(0, 20, 100)},
 			&cli.IntFlag{Name: "timed", Usage: "number of bundles to time sequentially", Value: 20},
 			&cli.DurationFlag{Name: "rest", Usage: "how long to count idle requests", Value: 2 * time.Minute},
+			&cli.StringSliceFlag{Name: "scenario", Usage: "run load scenarios instead: releases (500 small Helm releases), charts (11 large upgrades)"},
 		),
 		Action: runAgent,
 	}
@@ -31,6 +32,9 @@ func agentCommand() *cli.Command {
 func runAgent(c *cli.Context) error {
 	if c.NArg() > 0 {
 		return commandline.Refusal(c, fmt.Sprintf("%q is not expected: agent takes flags only; see scripts/bench agent --help", c.Args().First()))
+	}
+	if c.IsSet("scenario") {
+		return runAgentLoad(c)
 	}
 	sizes := slices.Clone(c.IntSlice("releases"))
 	slices.Sort(sizes)

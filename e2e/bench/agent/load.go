@@ -1,0 +1,159 @@
+package agent
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/rancher/fleet/e2e/bench"
+	"github.com/rancher/fleet/e2e/count"
+	"github.com/rancher/fleet/e2e/proc"
+	"github.com/rancher/fleet/e2e/stage"
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+)
+
+const (
+	// manyReleases is the number of bundles in MeasureReleases.
+	manyReleases = 500
+	// besideCharts is the number of small bundles in MeasureCharts.
+	besideCharts = 60
+)
+
+// Load is the result of one load scenario.
+type Load struct {
+	// Seconds is the time from the first write until all Bundles are Ready.
+	Seconds float64 `json:"seconds"`
+	// Usage is the agent's: CPU time during the scenario, and peak memory since it started.
+	bench.Usage
+	// Processes is the CPU time of every process, in seconds.
+	Processes map[string]float64 `json:"processes"`
+	// Requests are the agent's to its own cluster.
+	Requests      []bench.Line `json:"requests"`
+	CoresOfOthers float64      `json:"coresOfOthers"`
+}
+
+// MeasureReleases installs 500 Helm releases of four objects on one cluster.
+func MeasureReleases(ctx context.Context, hub bench.HubOptions) (*Load, error) {
+	return onJoinedBed(ctx, hub, func(ctx context.Context, b *bed) (*Load, error) {
+		hub.Tell("installing %d releases", manyReleases)
+		return b.measureLoad(ctx, smallBundles(manyReleases), b.createBundle)
+	})
+}
+
+// MeasureCharts installs 60 small bundles and 11 charts with large CRDs, and measures upgrading the charts concurrently.
+func MeasureCharts(ctx context.Context, hub bench.HubOptions) (*Load, error) {
+	var versions [2][]*fleet.Bundle
+	for version := range versions {
+		for i := range largeCharts {
+			bundle, err := largeBundle(i, version+1)
+			if err != nil {
+				return nil, err
+			}
+			versions[version] = append(versions[version], bundle)
+		}
+	}
+	return onJoinedBed(ctx, hub, func(ctx context.Context, b *bed) (*Load, error) {
+		hub.Tell("installing %d small bundles and %d large charts", besideCharts, len(largeCharts))
+		if err := b.deliver(ctx, slices.Concat(smallBundles(besideCharts), versions[0]), b.createBundle); err != nil {
+			return nil, err
+		}
+		hub.Tell("upgrading the large charts")
+		return b.measureLoad(ctx, versions[1], b.updateBundle)
+	})
+}
+
+func smallBundles(n int) []*fleet.Bundle {
+	bundles := make([]*fleet.Bundle, n)
+	for i := range bundles {
+		bundles[i] = smallBundle(i)
+	}
+	return bundles
+}
+
+// onJoinedBed runs a scenario on a new hub, once the agent of its cluster is ready.
+func onJoinedBed(ctx context.Context, hub bench.HubOptions, scenario func(context.Context, *bed) (*Load, error)) (*Load, error) {
+	return onBed(ctx, Options{Hub: hub}, func(b *bed, ctx context.Context, running func() (*proc.Process, error)) (_ *Load, err error) {
+		if _, err := b.join(ctx); err != nil {
+			return nil, err
+		}
+		if err := b.awaitReady(ctx, "fleet-agent-"+clusterName); err != nil {
+			return nil, err
+		}
+		if b.agent, err = running(); err != nil {
+			return nil, err
+		}
+		return scenario(ctx, b)
+	})
+}
+
+type bundleWriter func(context.Context, *fleet.Bundle) error
+
+func (b *bed) createBundle(ctx context.Context, bundle *fleet.Bundle) error {
+	return stage.Create(ctx, b.Hub.Hub, stage.Bundles, "Bundle", bundle.Namespace, bundle)
+}
+
+func (b *bed) updateBundle(ctx context.Context, bundle *fleet.Bundle) error {
+	patch, err := json.Marshal(map[string]fleet.BundleSpec{"spec": bundle.Spec})
+	if err != nil {
+		return err
+	}
+	_, err = b.Hub.Hub.Dynamic.Resource(stage.Bundles).Namespace(bundle.Namespace).Patch(ctx, bundle.Name, types.MergePatchType, patch, metav1.PatchOptions{})
+	return err
+}
+
+// deliver writes bundles concurrently and waits until all are Ready.
+func (b *bed) deliver(ctx context.Context, bundles []*fleet.Bundle, write bundleWriter) error {
+	group, inner := errgroup.WithContext(ctx)
+	group.SetLimit(len(largeCharts))
+	for _, bundle := range bundles {
+		group.Go(func() error { return write(inner, bundle) })
+	}
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	for _, bundle := range bundles {
+		if err := b.awaitReadyEvery(ctx, bench.BetweenLooks, bundle.Name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b *bed) measureLoad(ctx context.Context, bundles []*fleet.Bundle, write bundleWriter) (*Load, error) {
+	if _, err := b.records[onCluster].Read(); err != nil {
+		return nil, err
+	}
+	before, err := b.look()
+	if err != nil {
+		return nil, err
+	}
+	if err := b.deliver(ctx, bundles, write); err != nil {
+		return nil, err
+	}
+	if !b.agent.Running() {
+		return nil, fmt.Errorf("the agent exited or was replaced:\n%s", b.agent.Tail(20))
+	}
+	after, err := b.look()
+	if err != nil {
+		return nil, err
+	}
+	entries, err := b.records[onCluster].Read()
+	if err != nil {
+		return nil, err
+	}
+	used, requests := after.UsedSince(before), bench.RequestsOf(entries)
+	load := &Load{
+		Seconds: after.At.Sub(before.At).Seconds(), Usage: used[processAgent], Processes: map[string]float64{},
+		Requests: requests.Lines(requests.All.Where(count.By(processAgent)).Without(count.Leases), len(bundles)),
+	}
+	for name, usage := range used {
+		load.Processes[name] = usage.CPU
+	}
+	_, load.CoresOfOthers = after.CoresSince(before)
+	return load, nil
+}

@@ -1,0 +1,47 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/rancher/fleet/e2e/bench"
+	"github.com/rancher/fleet/e2e/bench/agent"
+	"github.com/rancher/fleet/e2e/cmd/internal/commandline"
+)
+
+const releasesScenario, chartsScenario = "releases", "charts"
+
+// runAgentLoad runs the scenarios of --scenario, each on a new hub and cluster.
+func runAgentLoad(c *cli.Context) error {
+	scenarios := c.StringSlice("scenario")
+	if c.Int("runs") < 1 || slices.ContainsFunc(scenarios, func(name string) bool { return name != releasesScenario && name != chartsScenario }) {
+		return commandline.Refusal(c, "--scenario must be releases, charts or both, and --runs at least 1; see scripts/bench agent --help")
+	}
+	place, err := prepare(c)
+	if err != nil {
+		return err
+	}
+	defer place.remove()
+	runs, err := repeat(c, place, "an agent under load", func(hub bench.HubOptions) (run agent.LoadRun, err error) {
+		for _, name := range scenarios {
+			measure, result := agent.MeasureReleases, &run.Releases
+			if name == chartsScenario {
+				measure, result = agent.MeasureCharts, &run.Charts
+			}
+			if *result, err = measure(c.Context, hub); err != nil {
+				return run, fmt.Errorf("scenario %s: %w", name, err)
+			}
+			(*result).Print(os.Stdout)
+		}
+		return run, nil
+	})
+	if err != nil {
+		return err
+	}
+	return save(c, place, agentName+"-load", func(head bench.Head, subject int) agent.LoadReport {
+		return agent.LoadReport{Head: head, Runs: runs[subject]}
+	})
+}
