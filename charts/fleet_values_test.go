@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 )
 
@@ -54,6 +55,7 @@ var fleetConfigRows = []row{
 	{path: "agentUpgrade.maxUnavailable", set: "3", want: config(`3`, "agentUpgrade", "maxUnavailable")},
 	{path: "agentUpgrade.soak", set: "5m", want: config(`"5m"`, "agentUpgrade", "soak")},
 	{path: "maxRemoved", set: "0", want: config(`0`, "maxRemoved")},
+	{path: "recoveryURL", set: "https://files.example.com/hub", want: config(`"https://files.example.com/hub"`, "recoveryURL")},
 	{path: "clusterOnDelete", set: "remove", want: config(`"remove"`, "clusterOnDelete")},
 	{path: "clusterOnDeleteTimeout", set: "90s", want: config(`"90s"`, "clusterOnDeleteTimeout")},
 	{path: "agent.reconciler.workers.bundledeployment", set: "9", want: config(`"9"`, "agentWorkers", "bundledeployment")},
@@ -62,6 +64,11 @@ var fleetConfigRows = []row{
 
 // Values that end in the pod.
 var fleetPodRows = []row{
+	{path: "serveRecovery", set: "true", want: all(manifestsContain("--recovery-bind-address=:8082"), manifestsContain("name: fleet-recovery"))},
+	{path: "deploymentSelectors", set: "{fleet-controller: {app: fleet-controller}}", want: func(t *testing.T, r rendered) {
+		controller := find[*appsv1.Deployment](t, r, "cattle-fleet-system", "fleet-controller")
+		assert.Equal(t, map[string]string{"app": "fleet-controller"}, controller.Spec.Selector.MatchLabels)
+	}},
 	{path: "image.repository", set: "mirror/fleet", want: image("mirror/fleet:dev")},
 	{path: "image.tag", set: "v1", want: all(image("rancher/fleet:v1"), versionAnnotation("v1"))},
 	{path: "image.imagePullPolicy", set: "Always", want: onPod(func(t *testing.T, p corev1.PodSpec) {

@@ -58,6 +58,7 @@ func checkValues(t *testing.T, base func(values string) install, rows []row) {
 	loaded, err := loader.Load(base("").chart)
 	require.NoError(t, err)
 	tested := map[string]bool{}
+	without := map[string]string{} // the manifests without the value, by row.with
 	for _, r := range rows {
 		tested[r.path] = true
 		t.Run(r.path+"="+r.set, func(t *testing.T) {
@@ -67,7 +68,10 @@ func checkValues(t *testing.T, base func(values string) install, rows []row) {
 				return
 			}
 			require.NoError(t, err)
-			before := base(r.with).mustRender(t).text(t)
+			if without[r.with] == "" {
+				without[r.with] = base(r.with).mustRender(t).text(t)
+			}
+			before := without[r.with]
 			if r.want == nil {
 				assert.Equal(t, before, after.text(t), "the value is void")
 				return
