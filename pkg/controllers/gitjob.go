@@ -94,6 +94,7 @@ func registerGitJob(ctx context.Context, hub *clientfactory.Hub, o GitJobOptions
 		helmop.Register(ctx, helmop.Deps{
 			HelmOps: hub.Fleet.HelmOp(), Bundles: hub.Fleet.Bundle(), BundleDeployments: hub.Fleet.BundleDeployment(),
 			Policies: hub.Fleet.Policy(), Secrets: hub.Core.Secret(), Events: events, Shard: o.Shard,
+			CRD: kube.DefinitionOf(hub.Dynamic, helmop.CRDName),
 		})
 		perObject.MustRegister(helmop.NewCollector(statusmetrics.Owned(hub.Fleet.HelmOp().Cache(), o.Shard.Owns)))
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/rancher/wrangler/v3/pkg/kv"
 	"github.com/rancher/wrangler/v3/pkg/relatedresource"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/tools/record"
@@ -22,6 +23,9 @@ import (
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/shard"
 )
+
+// CRDName is the name of the HelmOp CRD.
+const CRDName = "helmops.fleet.cattle.io"
 
 const (
 	controllerName = "helmop"
@@ -39,6 +43,8 @@ type Deps struct {
 	Secrets           corecontrollers.SecretController
 	Events            record.EventRecorder
 	Shard             shard.Shard
+	// CRD reads the metadata of the HelmOp CRD, or returns nil if it does not exist.
+	CRD func(context.Context) (*metav1.PartialObjectMetadata, error)
 }
 
 type handler struct {
@@ -64,7 +70,7 @@ func Register(ctx context.Context, deps Deps) {
 			return op, nil
 		case op.DeletionTimestamp != nil:
 			h.versions.forget(key)
-			return op, h.finalize(op)
+			return op, h.finalize(ctx, op)
 		case !slices.Contains(op.Finalizers, names.HelmOpFinalizer):
 			return op, h.setFinalizers(op, append(slices.Clone(op.Finalizers), names.HelmOpFinalizer))
 		}

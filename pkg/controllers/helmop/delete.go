@@ -1,6 +1,7 @@
 package helmop
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -18,7 +19,7 @@ import (
 )
 
 // finalize deletes the Bundle of a deleted HelmOp, and removes the finalizer once the Bundle is gone.
-func (h *handler) finalize(op *fleet.HelmOp) error {
+func (h *handler) finalize(ctx context.Context, op *fleet.HelmOp) error {
 	if op == nil || !slices.Contains(op.Finalizers, names.HelmOpFinalizer) {
 		return nil
 	}
@@ -28,9 +29,17 @@ func (h *handler) finalize(op *fleet.HelmOp) error {
 		return err
 	}
 	if !owns(op, bundle) {
-		return h.setFinalizers(op, slices.DeleteFunc(slices.Clone(op.Finalizers), func(f string) bool { return f == names.HelmOpFinalizer }))
+		return h.removeFinalizer(op)
 	}
 	if bundle.DeletionTimestamp == nil {
+		crd, err := h.CRD(ctx)
+		if err != nil {
+			return err
+		}
+		if reason := reasonToKeep(op, bundle, crd); reason != "" {
+			h.Events.Eventf(op, corev1.EventTypeWarning, reasonBundleKept, "Kept Bundle %s, because %s", bundle.Name, reason)
+			return h.removeFinalizer(op)
+		}
 		if err := kube.Deleted(h.Bundles.Delete(bundle.Namespace, bundle.Name, kube.ByUID(bundle.UID))); err != nil {
 			return fmt.Errorf("deleting Bundle %s/%s: %w", bundle.Namespace, bundle.Name, err)
 		}
@@ -40,6 +49,21 @@ func (h *handler) finalize(op *fleet.HelmOp) error {
 			fmt.Sprintf("waiting for Bundle %s to be deleted", bundle.Name), time.Now())
 	})
 	return err
+}
+
+// reasonToKeep is not empty if deleting the Bundle would uninstall a release that the user did not mean to remove.
+func reasonToKeep(op *fleet.HelmOp, bundle *fleet.Bundle, crd *metav1.PartialObjectMetadata) string {
+	switch {
+	case crd == nil || crd.DeletionTimestamp != nil:
+		return "the HelmOp was deleted with its CRD"
+	case op.Spec.KeepResources && !bundle.Spec.KeepResources:
+		return "spec.keepResources was not synced to it: set it on the Bundle, and delete the Bundle once it is ready"
+	}
+	return ""
+}
+
+func (h *handler) removeFinalizer(op *fleet.HelmOp) error {
+	return h.setFinalizers(op, slices.DeleteFunc(slices.Clone(op.Finalizers), func(f string) bool { return f == names.HelmOpFinalizer }))
 }
 
 // setFinalizers patches the metadata. An update would rewrite the spec, such as pollingInterval "60s" to "1m0s".

@@ -27,6 +27,7 @@ const (
 	reasonNewVersion     = "GotNewChartVersion"
 	reasonFieldsIgnored  = "FieldsIgnored"
 	reasonDeleting       = "Deleting"
+	reasonBundleKept     = "BundleKept"
 )
 
 // setStatus reports the deployments and, if blocked is set, why the Bundle does not match the spec.
