@@ -55,10 +55,12 @@ func parseSecret(secret *corev1.Secret) (Registry, error) {
 	}
 	data := secret.Data
 	text := func(key string) string { return strings.TrimSpace(string(data[key])) }
+	// Values that were created from files usually end in a newline.
+	credential := func(key string) string { return strings.TrimRight(string(data[key]), "\r\n") }
 	r := Registry{
 		Reference: strings.TrimRight(strings.TrimPrefix(text("reference"), "oci://"), "/"),
-		Username:  string(data["username"]), Password: string(data["password"]),
-		AgentUsername: string(data["agentUsername"]), AgentPassword: string(data["agentPassword"]),
+		Username:  credential("username"), Password: credential("password"),
+		AgentUsername: credential("agentUsername"), AgentPassword: credential("agentPassword"),
 		CABundle: data["cacerts"],
 	}
 	if ref, err := registry.ParseReference(r.Reference + "/id"); err != nil || ref.Reference != "" {

@@ -31,6 +31,14 @@ func TestFromSecret(t *testing.T) {
 	assert.ErrorContains(t, err, "recreate it with type "+fleet.SecretTypeOCIStorage)
 }
 
+func TestCredentialsLoseATrailingNewline(t *testing.T) {
+	for _, key := range []string{"username", "password", "agentUsername", "agentPassword"} {
+		r, err := FromSecret(secretWith(key, " a b \r\n"))
+		require.NoError(t, err)
+		assert.Equal(t, " a b ", string(r.SecretData()[key]), key)
+	}
+}
+
 func FuzzSecretRoundTrips(f *testing.F) {
 	for key := range (Registry{}).SecretData() {
 		f.Add(key, "true")

@@ -54,7 +54,9 @@ func identify(h http.Header) (sender provider, isPush bool) {
 
 // verify checks a request's signature or token against the data of a webhook Secret.
 func (p provider) verify(original *http.Request, body []byte, data map[string][]byte) error {
-	secret := string(data[string(p)])
+	// Values that were created from files usually end in a newline.
+	text := func(key string) string { return strings.TrimRight(string(data[key]), "\r\n") }
+	secret := text(string(p))
 	if secret == "" { // the library would accept anything
 		return fmt.Errorf("the Secret has no key %q", p)
 	}
@@ -79,7 +81,7 @@ func (p provider) verify(original *http.Request, body []byte, data map[string][]
 		}
 		return check(r, bitbucketserver.RepositoryReferenceChangedEvent, bitbucketserver.New, bitbucketserver.Options.Secret(secret))
 	default:
-		return check(r, azuredevops.GitPushEventType, azuredevops.New, azuredevops.Options.BasicAuth(string(data[azureUsernameKey]), secret))
+		return check(r, azuredevops.GitPushEventType, azuredevops.New, azuredevops.Options.BasicAuth(text(azureUsernameKey), secret))
 	}
 }
 

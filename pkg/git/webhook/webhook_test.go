@@ -104,6 +104,10 @@ func TestProviders(t *testing.T) {
 				assert.Equal(t, http.StatusUnauthorized, send(signature))
 				assert.Empty(t, hub.announced)
 			}
+			data[test.key], data["azure-username"] = []byte("right\n"), []byte("user\r\n")
+			assert.Equal(t, http.StatusOK, send(test.sign("right", test.body)), "a Secret created from files")
+			data[test.key] = []byte("\n")
+			assert.Equal(t, http.StatusUnauthorized, send("x"), "an empty file")
 			delete(data, test.key)
 			assert.Equal(t, http.StatusUnauthorized, send("x"), "a Secret without the provider's key")
 		})
