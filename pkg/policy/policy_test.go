@@ -66,6 +66,9 @@ func TestGitRepo(t *testing.T) {
 		"pattern":                 {team, "", `{repo: "https://git/a/app"}`, ""},
 		"anchored at the start":   {team, "", `{repo: "https://other/https://git/a/app"}`, "disallowed repo"},
 		"anchored at the end":     {team, "", `{repo: "https://git/ab"}`, "disallowed repo"},
+		"parent folder":           {team, "", `{repo: "https://git/a/../b/app"}`, `without ".."`},
+		"encoded parent folder":   {team, "", `{repo: "https://git/a/%2E.%2fb/app"}`, `without ".."`},
+		"dots in a name":          {team, "", `{repo: "https://git/a/..b/app.."}`, ""},
 		"password is redacted":    {team, "", `{repo: "https://u:p@ss@git/b"}`, "disallowed repo https://***@git/b:"},
 		"restriction unanchored":  {team, `{allowedRepoPatterns: [git/b]}`, `{repo: "https://git/b/app"}`, ""},
 		"exact URL":               {"", `{allowedRepoPatterns: ["https://git/c++"]}`, `{repo: "https://git/c++"}`, ""},
@@ -88,6 +91,7 @@ func TestHelmOp(t *testing.T) {
 		"repo":           {charts, "", `{helm: {repo: "https://other/a", chart: web}}`, "disallowed repo"},
 		"chart":          {charts, "", `{helm: {repo: "https://charts/a", chart: db}}`, "disallowed chart db"},
 		"chart URL":      {charts, "", `{helm: {chart: "https://other/web"}}`, "disallowed repo https://other/web"},
+		"parent folder":  {charts, "", `{helm: {repo: "https://charts/a/..", chart: web}}`, `without ".."`},
 		"target repo":    {charts, "", `{helm: {repo: "https://charts/a"}, targets: [{helm: {repo: "https://other/a"}}]}`, "spec.targets[0]: disallowed repo"},
 	})
 }

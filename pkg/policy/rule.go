@@ -39,12 +39,20 @@ func (r *patternRule) add(source string, exprs []string, anchored bool) {
 	}
 }
 
-var urlCredentials = regexp.MustCompile(`://[^/]*@`)
+var (
+	urlCredentials = regexp.MustCompile(`://[^/]*@`)
+	// parentSegment finds a ".." in a path. Servers resolve it, which would lead out of the prefix that a pattern allows.
+	parentSegment = regexp.MustCompile(`(?i)(/|%2f)(\.|%2e){2}(/|%2f|$)`)
+)
 
 // check lets an invalid pattern match nothing, so that a typo neither lifts the rule nor disables the other patterns.
 func (r patternRule) check(field, value string) error {
 	if value == "" || len(r) == 0 {
 		return nil
+	}
+	redacted := urlCredentials.ReplaceAllString(value, "://***@")
+	if parentSegment.MatchString(value) {
+		return fmt.Errorf(`disallowed %s %s: write its path without ".."`, field, redacted)
 	}
 	var exprs []string
 	var invalid string
@@ -58,7 +66,7 @@ func (r patternRule) check(field, value string) error {
 		}
 		exprs = append(exprs, p.expr)
 	}
-	return fmt.Errorf("disallowed %s %s: it must match one of %v%s", field, urlCredentials.ReplaceAllString(value, "://***@"), exprs, invalid)
+	return fmt.Errorf("disallowed %s %s: it must match one of %v%s", field, redacted, exprs, invalid)
 }
 
 func (p pattern) match(value string) (bool, error) {
