@@ -57,6 +57,12 @@ func (a Auth) hasCredentials() bool {
 	return a.Username != "" || a.Password != "" || len(a.SSHPrivateKey) > 0
 }
 
+// WithholdsCredentials reports whether there are credentials that no URL can receive.
+func (o *Options) WithholdsCredentials() bool {
+	all := append(slices.Collect(maps.Values(o.AuthByPath)), o.Auth)
+	return o.HelmRepoURLRegex == "" && slices.ContainsFunc(all, Auth.hasCredentials)
+}
+
 func (a Auth) access() fetch.Access {
 	return fetch.Access{
 		Username: a.Username, Password: a.Password,

@@ -167,7 +167,9 @@ func TestDeletionKeepsBundlesThatKeepResourcesDidNotReach(t *testing.T) {
 func TestPollsWriteNothingAndDeletedBundlesReturn(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, "idle")
-	commit := f.push(folders("1", "a"))
+	files := folders("1", "a")
+	files["a/fleet.yaml"] += "helm: {values: {color: red}}\n"
+	commit := f.push(files)
 	f.create(fleet.GitRepoSpec{})
 	f.awaitReady(commit)
 	f.awaitEvent("Synced")
@@ -185,6 +187,13 @@ func TestPollsWriteNothingAndDeletedBundlesReturn(t *testing.T) {
 	f.awaitPolls(2)
 	assert.Zero(t, requests())
 
+	secrets := f.Hub.Kube.CoreV1().Secrets(f.namespace)
+	require.NoError(t, secrets.Delete(t.Context(), "app-a", metav1.DeleteOptions{}))
+	f.eventually("the values Secret to be recreated", func() bool {
+		_, err := secrets.Get(t.Context(), "app-a", metav1.GetOptions{})
+		return err == nil
+	})
+	f.awaitReady(commit)
 	require.NoError(t, f.Hub.Dynamic.Resource(stage.Bundles).Namespace(f.namespace).Delete(t.Context(), "app-a", metav1.DeleteOptions{}))
 	f.eventually("the Bundle to be recreated", func() bool { return f.commits()["app-a"] == commit })
 }

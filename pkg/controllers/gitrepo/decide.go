@@ -151,11 +151,21 @@ func (in *input) setConditions(status *fleet.GitRepoStatus) {
 	if in.poll.Commit != "" || in.poll.Err != nil {
 		setCondition(status, conditionPolling, in.poll.Err == nil, in.pollProblem(), in.now)
 	}
-	if in.last.warnings != "" {
-		setCondition(status, conditionWarning, true, &problem{reasonInputIgnored, in.last.warnings}, in.now)
+	if warnings := in.warnings(); warnings != "" {
+		setCondition(status, conditionWarning, true, &problem{reasonInputIgnored, warnings}, in.now)
 	} else {
 		status.Conditions = slices.DeleteFunc(status.Conditions, func(c genericcondition.GenericCondition) bool { return c.Type == conditionWarning })
 	}
+}
+
+// unusedCredentials is reported before a sync fails on it: upstream Fleet before 0.16 sent them to every server.
+const unusedCredentials = "spec.helmRepoURLRegex is empty, so the Helm credentials are never sent: set it to match your chart repositories"
+
+func (in *input) warnings() string {
+	if !in.source.options.WithholdsCredentials() {
+		return in.last.warnings
+	}
+	return strings.TrimSuffix(unusedCredentials+"; "+in.last.warnings, "; ")
 }
 
 func setCondition(status *fleet.GitRepoStatus, kind string, isTrue bool, p *problem, now time.Time) {

@@ -1,11 +1,13 @@
 package gitrepo
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/rancher/wrangler/v3/pkg/genericcondition"
 	"github.com/rancher/wrangler/v3/pkg/summary"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -15,7 +17,9 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/bundlereader"
 	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/controllers/controllertest"
 	"github.com/rancher/fleet/pkg/git"
 	"github.com/rancher/fleet/pkg/git/poll"
 	"github.com/rancher/fleet/pkg/names"
@@ -90,6 +94,49 @@ func TestOnlyAFinishedSyncIsRestored(t *testing.T) {
 	for _, repo := range []*fleet.GitRepo{interrupted, edited} {
 		assert.Zero(t, restoreState(repo, []*fleet.Bundle{{}}, "x").last)
 	}
+}
+
+func TestALostSecretIsSyncedOnce(t *testing.T) {
+	for name, spec := range map[string]fleet.BundleSpec{"app-a": {ValuesHash: "1"}, "s-1": {ContentsID: "s-1"}} {
+		secrets := controllertest.New[*corev1.Secret, *corev1.SecretList]("", "secrets")
+		h, in := &handler{Deps: Deps{Secrets: secrets}}, syncedInput()
+		in.bundles = []*fleet.Bundle{{ObjectMeta: metav1.ObjectMeta{Name: "app-a"}, Spec: spec}, {ObjectMeta: metav1.ObjectMeta{Name: "plain"}}}
+		syncs := func() bool {
+			in.last = syncedInput().last
+			require.NoError(t, h.checkSecrets(in))
+			return in.needsBuild()
+		}
+		for range 2 {
+			secrets.Add(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "ws", Name: name}})
+			assert.False(t, syncs())
+			secrets.Hide("ws", name)
+			assert.False(t, syncs(), "the cache lags")
+			secrets.Remove("ws", name)
+			assert.True(t, syncs())
+			assert.False(t, syncs(), "the sync did not recreate it")
+		}
+	}
+}
+
+func TestHelmCredentialsWithoutARegexAreReported(t *testing.T) {
+	warning := func(in *input) string {
+		in.state = restoreState(in.repo, []*fleet.Bundle{{}}, "x")
+		in.setConditions(&in.repo.Status)
+		return cmp.Or(conditions.GetCondition(in.repo.Status.Conditions, conditionWarning), &genericcondition.GenericCondition{}).Message
+	}
+	in := syncedInput()
+	in.source.options.Auth.CABundle = []byte("ca")
+	assert.Empty(t, warning(in))
+	in.source.options.Auth.Password = "p"
+	assert.Equal(t, unusedCredentials, warning(in))
+
+	setCondition(&in.repo.Status, conditionWarning, true, &problem{reasonInputIgnored, "unknown key"}, now)
+	in.source.options = bundlereader.Options{AuthByPath: map[string]bundlereader.Auth{"a": {Username: "u"}}}
+	for range 2 {
+		assert.Equal(t, unusedCredentials+"; unknown key", warning(in), "after each restart")
+	}
+	in.source.options.HelmRepoURLRegex = "^oci://"
+	assert.Equal(t, "unknown key", warning(in))
 }
 
 func TestWebhookChangesTheSubscription(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -67,7 +68,10 @@ func (h *handler) observe(repo *fleet.GitRepo) (*input, error) {
 	if in.build != nil && in.build.finished.Load() {
 		in.built = in.build
 	}
-	return in, h.checkBundles(in)
+	if err := h.checkBundles(in); err != nil {
+		return nil, err
+	}
+	return in, h.checkSecrets(in)
 }
 
 // checkBundles tells a cache that lags from a Bundle that was deleted. The latter needs another sync.
@@ -88,6 +92,49 @@ func (h *handler) checkBundles(in *input) error {
 		break
 	}
 	return nil
+}
+
+// checkSecrets requests another sync if a Bundle has lost a Secret that syncing generates, such as after restoring a backup
+// without them. It does so once per loss, because a sync cannot recreate those of a Bundle that is waiting to be pruned.
+func (h *handler) checkSecrets(in *input) error {
+	if !in.synced() || in.stale {
+		return nil
+	}
+	var lost []string
+	for _, name := range generatedSecrets(in.bundles) {
+		if _, err := h.Secrets.Cache().Get(in.repo.Namespace, name); err == nil {
+			continue
+		}
+		if !slices.Contains(in.lostSecrets, name) {
+			live, err := kube.Optional(h.Secrets.Get(in.repo.Namespace, name, metav1.GetOptions{}))
+			if err != nil {
+				return fmt.Errorf("reading Secret %s: %w", name, err)
+			}
+			if live != nil {
+				continue
+			}
+			in.last = outcome{}
+		}
+		lost = append(lost, name)
+	}
+	in.lostSecrets = lost
+	return nil
+}
+
+// generatedSecrets returns the names of the Secrets with the Bundles' Helm values and OCI addresses.
+func generatedSecrets(bundles []*fleet.Bundle) (secrets []string) {
+	for _, bundle := range bundles {
+		if bundle.DeletionTimestamp != nil {
+			continue
+		}
+		if bundle.Spec.ValuesHash != "" {
+			secrets = append(secrets, bundle.Name)
+		}
+		if bundle.Spec.ContentsID != "" {
+			secrets = append(secrets, bundle.Spec.ContentsID)
+		}
+	}
+	return secrets
 }
 
 func subscriptionOf(in *input) poll.Subscription {

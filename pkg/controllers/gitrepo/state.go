@@ -2,6 +2,7 @@ package gitrepo
 
 import (
 	"cmp"
+	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
@@ -32,6 +33,8 @@ type state struct {
 	build *build
 	// generations are those of the Bundles after the last sync, by name.
 	generations map[string]int64
+	// lostSecrets are the missing Secrets of Bundles that a sync was already requested for.
+	lostSecrets []string
 	// reported is the last problem that an Event was recorded for, missed the last such webhook commit.
 	reported, missed string
 }
@@ -63,7 +66,7 @@ func restoreState(repo *fleet.GitRepo, bundles []*fleet.Bundle, inputs string) *
 	}
 	s.last = outcome{revision: revision{repo.Status.Commit, cmp.Or(repo.Status.SyncedInputs, inputs)}, stored: true}
 	if warning := conditions.GetCondition(repo.Status.Conditions, conditionWarning); warning != nil {
-		s.last.warnings = warning.Message
+		s.last.warnings = strings.TrimPrefix(strings.TrimPrefix(warning.Message, unusedCredentials), "; ")
 	}
 	s.generations = generationsOf(bundles)
 	return s

@@ -46,11 +46,16 @@ func (h *handler) watch() {
 	}, h.ConfigMaps)
 }
 
-// onSecret requeues the whole namespace, because a Policy can make any Secret a default.
+// onSecret requeues the whole namespace for a user's Secret, because a Policy can make any of them a default.
 func (h *handler) onSecret(secret *corev1.Secret) {
-	if kube.IsRancherCA(secret) {
+	switch {
+	case kube.IsRancherCA(secret):
 		h.enqueueNamespace(metav1.NamespaceAll)
-	} else if secret.Type != fleet.SecretTypeBundleValues {
+	case secret.Type == fleet.SecretTypeBundleValues:
+		if bundle, err := h.Bundles.Cache().Get(secret.Namespace, secret.Name); err == nil {
+			h.enqueueStatus(nil, repoOfBundle(bundle))
+		}
+	default:
 		h.enqueueNamespace(secret.Namespace)
 	}
 }
