@@ -62,7 +62,7 @@ func SplitURL(raw string) (host, repoPath string, err error) {
 
 // parseURL never repeats the URL in an error: it may contain a password.
 func parseURL(raw string) (*transport.Endpoint, error) {
-	const fix = "use https://host/path, ssh://user@host/path or user@host:path"
+	const fix = "use https://host/path, ssh://host/path or git@host:path"
 	endpoint, err := transport.NewEndpoint(strings.TrimSpace(raw))
 	switch {
 	case err != nil:

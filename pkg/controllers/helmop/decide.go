@@ -50,6 +50,8 @@ func validate(op *fleet.HelmOp) error {
 		return errors.New("helm options invalid: helm.repo is an OCI reference, so helm.chart must be empty: append the chart's name to helm.repo")
 	case !isTarball && !isOCI && (helm.Repo == "" || helm.Chart == ""):
 		return errors.New("helm options invalid: set both helm.repo and helm.chart, or helm.repo to an oci:// reference, or helm.chart to a .tgz URL")
+	case !isTarball && !strings.Contains(helm.Repo, "://"):
+		return errors.New("helm options invalid: helm.repo must start with https://, http:// or oci://")
 	}
 	return nil
 }

@@ -96,7 +96,7 @@ func TestValidate(t *testing.T) {
 	for helm, valid := range map[*fleet.HelmOptions]bool{
 		{Chart: "https://h/a.tgz?token=x"}: true, {Repo: "oci://h/a"}: true, {Repo: "https://h", Chart: "a"}: true,
 		{Chart: "https://h/a.tgz", Version: "1"}: false, {Repo: "oci://h", Chart: "a"}: false, {Repo: "https://h"}: false, {Chart: "a"}: false, nil: false,
-		{Chart: "a.tgz"}: false,
+		{Chart: "a.tgz"}: false, {Repo: "h/charts", Chart: "a"}: false,
 	} {
 		op := &fleet.HelmOp{}
 		op.Spec.Helm = helm
