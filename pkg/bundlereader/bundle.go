@@ -27,7 +27,9 @@ type builder struct {
 	// clone is the Git repository of the chart being added. It stays open for the chart's file:// dependencies.
 	clone *git.Checkout
 
-	bundle   *fleet.Bundle
+	bundle *fleet.Bundle
+	// kept is the name of a skipped Bundle that must not be pruned.
+	kept     string
 	warnings []string
 	err      error
 }
@@ -49,9 +51,16 @@ func (b *builder) build(ctx context.Context) (*fleet.Bundle, error) {
 	if err != nil {
 		return nil, err
 	}
+	ignoredKeys := len(b.warnings) > 0
 	bundle := b.newBundle(config)
 	if err := b.addResources(ctx, bundle); err != nil {
 		return nil, fmt.Errorf("%s: %w", b.source(), err)
+	}
+	// A typo in helm.chart empties a folder that has only a fleet.yaml.
+	if len(bundle.Spec.Resources) == 0 && ignoredKeys {
+		b.kept = bundle.Name
+		b.warnf("skipped, because the folder has no resources; Bundle %s is not pruned until you fix the keys", bundle.Name)
+		return nil, nil
 	}
 	if len(bundle.Spec.Resources) == 0 {
 		b.warnf("skipped, because the folder has no resources")

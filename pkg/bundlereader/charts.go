@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"path"
 	"slices"
 
@@ -96,7 +97,11 @@ func (b *builder) addChart(ctx context.Context, source fetch.Source) (chartDir, 
 	case err != nil:
 		return chartDir{}, err
 	case remote == nil:
-		return b.addFromCheckout(ctx, b.checkout, join(b.dir, source.Chart), dest)
+		added, err := b.addFromCheckout(ctx, b.checkout, join(b.dir, source.Chart), dest)
+		if errors.Is(err, fs.ErrNotExist) {
+			err = fmt.Errorf("%w: name a chart relative to this folder, or set helm.repo to a repository URL", err)
+		}
+		return added, err
 	case remote.git:
 		files, err := b.downloads.clone(ctx, remote, b.auth())
 		if err != nil {

@@ -28,6 +28,8 @@ const (
 type Result struct {
 	// Bundles has the Bundles of all readable folders, with their Helm values inline.
 	Bundles []*fleet.Bundle
+	// Kept names Bundles that are missing from Bundles, possibly because of a typo. They must not be pruned.
+	Kept []string
 	// Errors has one entry per broken folder. If there is any, Bundles is incomplete and nothing may be pruned.
 	Errors []error
 	// Warnings describes input that was ignored.
@@ -63,7 +65,7 @@ func Read(ctx context.Context, files fs.FS, opts Options) (*Result, error) {
 	}
 	result.collect(builders)
 	if len(result.Bundles)+len(result.Errors) == 0 {
-		return nil, fmt.Errorf("no resource found at the following paths to deploy: %v", opts.searchPaths())
+		return nil, fmt.Errorf("no resource found at the following paths to deploy: %v: %s", opts.searchPaths(), strings.Join(result.Warnings, "; "))
 	}
 	return result, nil
 }
@@ -97,6 +99,8 @@ func (r *Result) collect(builders []*builder) {
 		switch {
 		case b.err != nil:
 			r.Errors = append(r.Errors, b.err)
+		case b.kept != "":
+			r.Kept = append(r.Kept, b.kept)
 		case b.bundle == nil:
 		case len(claims[b.bundle.Name]) == 1:
 			r.Bundles = append(r.Bundles, b.bundle)

@@ -103,7 +103,18 @@ func TestScan(t *testing.T) {
 	assert.Contains(t, read(t, files, Options{Paths: []string{"envs", "typo"}}).Warnings, `path "typo" matches no folder with YAML files`)
 	assert.ErrorIs(t, read(t, files, Options{Paths: []string{"../x"}}).Errors[0], errOutside)
 	_, err := Read(t.Context(), files.fs(), Options{Paths: []string{"typo"}})
-	assert.EqualError(t, err, "no resource found at the following paths to deploy: [typo]")
+	assert.EqualError(t, err, `no resource found at the following paths to deploy: [typo]: path "typo" matches no folder with YAML files`)
+}
+
+func TestAFolderEmptiedByATypoKeepsItsBundle(t *testing.T) {
+	files := tree{"typo/fleet.yaml": "helm: {chrat: ../app}", "empty/fleet.yaml": "paused: true", "good/fleet.yaml": "pausd: true", "good/cm.yaml": ""}
+	result := read(t, files, Options{})
+	assert.Empty(t, result.Errors)
+	assert.Equal(t, map[string]string{"repo-good": "cm.yaml"}, layout(result))
+	assert.Equal(t, []string{"repo-typo"}, result.Kept)
+
+	_, err := Read(t.Context(), files.fs(), Options{Paths: []string{"typo"}})
+	assert.ErrorContains(t, err, `typo/fleet.yaml:1: unknown key "helm.chrat"`)
 }
 
 func TestCancelledReadReturnsNoPartialResult(t *testing.T) {
@@ -134,6 +145,7 @@ func TestBrokenFolderDoesNotBlockOthers(t *testing.T) {
 		"bad/v.yaml: file does not exist":                       {config: "helm: {valuesFiles: [v.yaml]}"},
 		"bad/v.yaml: line 1: values must be a mapping":          {config: "helm: {valuesFiles: [v.yaml]}", "bad/v.yaml": "[]"},
 		"helm.repo is set without helm.chart":                   {config: "helm: {repo: 'http://127.0.0.1'}"},
+		"or set helm.repo to a repository URL":                  {config: "helm: {chart: stable/app}"},
 		"helm.chart: unsupported URL":                           {config: "helm: {chart: 'git::file://repo'}"},
 		"helm.valuesFiles: ../outside points outside":           {config: "helm: {valuesFiles: [../../outside]}"},
 		"helm.chart: ../outside points outside":                 {config: "helm: {chart: ../../outside}"},

@@ -132,6 +132,14 @@ func TestFailedReadsNeverPrune(t *testing.T) {
 	status = f.awaitReady(f.push(fixed)).Status
 	assert.Contains(t, stage.Condition(status.Conditions, "Warning").Message, "keepResources")
 	assert.Len(t, f.commits(), 1)
+
+	typo := folders("1", "b")
+	typo["a/cm.yaml"] = ""
+	status = f.awaitReady(f.push(typo)).Status
+	assert.Contains(t, stage.Condition(status.Conditions, "Warning").Message, "Bundle app-a is not pruned")
+	assert.Len(t, f.commits(), 2)
+	f.awaitReady(f.push(gittest.Files{"a/fleet.yaml": "keepResources: true\n"}))
+	assert.NotContains(t, f.commits(), "app-a")
 }
 
 func TestDeletedPathIsPrunedUnlessPaused(t *testing.T) {

@@ -37,6 +37,8 @@ type Request struct {
 	Bundles []*fleet.Bundle
 	// Prune deletes the repository's other Bundles. Set it only if the repository was read completely.
 	Prune bool
+	// Kept names Bundles that are neither written nor pruned.
+	Kept []string
 	// OCISecret names the Secret of the registry that stores the resources. If it is empty, the default Secret is used if it exists.
 	OCISecret string
 	// DisableOCI stores resources in the Bundles even if there is such a Secret.
@@ -121,7 +123,8 @@ func (s Store) observe(req Request) (*writer, error) {
 	for i := range list.Items {
 		have := &list.Items[i]
 		w.existing[have.Name] = have
-		if have.Spec.HelmOpOptions == nil && !slices.ContainsFunc(req.Bundles, func(b *fleet.Bundle) bool { return b.Name == have.Name }) {
+		wanted := slices.ContainsFunc(req.Bundles, func(b *fleet.Bundle) bool { return b.Name == have.Name })
+		if have.Spec.HelmOpOptions == nil && !wanted && !slices.Contains(req.Kept, have.Name) {
 			w.stale = append(w.stale, have)
 			w.leaving = append(w.leaving, plainObjects(have)...)
 		}

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/bundlereader"
 	"github.com/rancher/fleet/pkg/bundlereader/store"
 	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/safetext"
@@ -53,7 +54,7 @@ func (h *handler) finishSync(in *input, objects []runtime.Object) {
 	}
 	warnings := built.result.Warnings
 	if next.err == nil && in.repo.Spec.Paused {
-		warnings = append(pendingPrunes(in.bundles, built.result.Bundles), warnings...)
+		warnings = append(pendingPrunes(in.bundles, built.result), warnings...)
 	}
 	next.warnings = safetext.Printable(strings.Join(warnings, "; "), conditions.MaxMessage)
 	if next.err != nil {
@@ -70,9 +71,10 @@ func (h *handler) finishSync(in *input, objects []runtime.Object) {
 }
 
 // pendingPrunes describes the Bundles that a paused GitRepo keeps, because deleting them would uninstall their workloads.
-func pendingPrunes(existing, wanted []*fleet.Bundle) (warnings []string) {
+func pendingPrunes(existing []*fleet.Bundle, read bundlereader.Result) (warnings []string) {
 	for _, have := range existing {
-		if have.DeletionTimestamp == nil && !slices.ContainsFunc(wanted, func(b *fleet.Bundle) bool { return b.Name == have.Name }) {
+		wanted := slices.ContainsFunc(read.Bundles, func(b *fleet.Bundle) bool { return b.Name == have.Name })
+		if have.DeletionTimestamp == nil && !wanted && !slices.Contains(read.Kept, have.Name) {
 			warnings = append(warnings, "Bundle "+have.Name+" will be pruned when the GitRepo is unpaused")
 		}
 	}
@@ -83,7 +85,7 @@ func pendingPrunes(existing, wanted []*fleet.Bundle) (warnings []string) {
 // status of the old one.
 func (h *handler) storeBundles(in *input, objects []runtime.Object, prune bool) (store.Changes, error) {
 	request := store.Request{
-		Namespace: in.repo.Namespace, RepoName: in.repo.Name, Prune: prune,
+		Namespace: in.repo.Namespace, RepoName: in.repo.Name, Prune: prune, Kept: in.built.result.Kept,
 		OCISecret: in.repo.Spec.OCIRegistrySecret, DisableOCI: h.DisableOCIStorage,
 	}
 	for _, object := range objects {
