@@ -10,6 +10,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
+
+	"github.com/rancher/fleet/pkg/helmdeployer/history"
 )
 
 // maxLoaded is how many bytes of packed releases are kept.
@@ -99,15 +101,12 @@ func packObjects(objects []*unstructured.Unstructured) ([]byte, error) {
 	for i, object := range objects {
 		plain[i] = object.Object
 	}
-	var packed bytes.Buffer
-	writer := gzip.NewWriter(&packed)
-	if err := json.NewEncoder(writer).Encode(plain); err != nil {
+	data, err := json.Marshal(plain)
+	if err != nil {
 		return nil, err
 	}
-	if err := writer.Close(); err != nil {
-		return nil, err
-	}
-	return bytes.Clone(packed.Bytes()), nil
+	packed, err := history.Compress(data)
+	return bytes.Clone(packed), err
 }
 
 func unpackObjects(packed []byte) ([]*unstructured.Unstructured, error) {

@@ -100,19 +100,11 @@ func encodeUpTo(r *release.Release, limit int) ([]byte, error) {
 	if n := len(r.Hooks); n > maxHooks {
 		return nil, &TooManyError{What: "hooks", Count: n, Limit: maxHooks}
 	}
-	var packed bytes.Buffer
-	writer, err := gzip.NewWriterLevel(&packed, gzip.BestCompression)
+	packed, err := compressTo(data, base64.StdEncoding.DecodedLen(limit))
 	if err != nil {
 		return nil, err
 	}
-	if _, err := writer.Write(data); err != nil {
-		return nil, err
-	}
-	if err := writer.Close(); err != nil {
-		return nil, err
-	}
-	encoded := make([]byte, base64.StdEncoding.EncodedLen(packed.Len()))
-	base64.StdEncoding.Encode(encoded, packed.Bytes())
+	encoded := base64.StdEncoding.AppendEncode(nil, packed)
 	if len(encoded) > limit {
 		return nil, &TooLargeError{Size: len(encoded), Limit: limit}
 	}
