@@ -18,18 +18,23 @@ const ConfirmRemovalAnnotation = fleet.FleetLabelPrefix + "confirm-removal"
 const maxListedRemovals = 8
 
 // CheckRemovals returns an error if the verdict uninstalls a bundle from more of its deployed clusters than maxRemoved
-// allows, unless a user confirmed exactly those removals. hubLimit applies to a bundle without its own limit.
-func CheckRemovals(bundle *fleet.Bundle, hubLimit *intstr.IntOrString, verdict Verdict, deployed int) error {
+// allows, unless a user confirmed exactly those removals. hubLimit applies to a bundle without its own limit. removed
+// counts the clusters that the same change has already uninstalled it from, which are not among the deployed ones.
+func CheckRemovals(bundle *fleet.Bundle, hubLimit *intstr.IntOrString, verdict Verdict, deployed, removed int) error {
 	// Deferred removals count too, or staggered windows would let any number through.
 	removals := slices.Concat(verdict.Remove, verdict.Deferred)
 	if len(removals) == 0 {
 		return nil
 	}
-	allowed, err := limit(deployed, everything, cmp.Or(bundle.Spec.RolloutStrategy, &fleet.RolloutStrategy{}).MaxRemoved, hubLimit)
+	maxRemoved := cmp.Or(cmp.Or(bundle.Spec.RolloutStrategy, &fleet.RolloutStrategy{}).MaxRemoved, hubLimit)
+	allowed, err := limit(deployed+removed, everything, maxRemoved)
 	if err != nil {
 		return fmt.Errorf("nothing is uninstalled until maxRemoved is fixed: %w", err)
 	}
-	if len(removals) <= allowed {
+	if maxRemoved != nil && maxRemoved.String() == "0%" {
+		allowed = 0 // limit rounds every percentage up to one
+	}
+	if len(removals)+removed <= allowed {
 		return nil
 	}
 	slices.SortFunc(removals, func(a, b Removal) int { return byKey(a.Deployment, b.Deployment) })
@@ -47,7 +52,11 @@ func CheckRemovals(bundle *fleet.Bundle, hubLimit *intstr.IntOrString, verdict V
 	if len(clusters) > maxListedRemovals {
 		clusters = append(clusters[:maxListedRemovals], "and others (see `fleet bundle explain`)")
 	}
-	return fmt.Errorf("the bundle would be uninstalled from %d of %d clusters, but maxRemoved allows %d. Restore the targeting, or confirm with "+
+	earlier := ""
+	if removed > 0 {
+		earlier = fmt.Sprintf(" in addition to %d recent removal(s)", removed)
+	}
+	return fmt.Errorf("the bundle would be uninstalled from %d of %d clusters%s, but maxRemoved allows %d. Restore the targeting, or confirm with "+
 		"`kubectl annotate --overwrite -n %s bundles.fleet.cattle.io %s %s=%s`. Clusters: %s",
-		len(removals), deployed, allowed, bundle.Namespace, bundle.Name, ConfirmRemovalAnnotation, token, strings.Join(clusters, ", "))
+		len(removals), deployed, earlier, allowed, bundle.Namespace, bundle.Name, ConfirmRemovalAnnotation, token, strings.Join(clusters, ", "))
 }

@@ -3,7 +3,6 @@ package bundle
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -80,16 +79,16 @@ func (h *handler) deployAll(bundle *fleet.Bundle) error {
 			return err
 		}
 	}
+	verdict, paused := h.guardRemovals(in)
 	out, err := h.roll(in)
 	if err != nil {
 		return err
 	}
 	h.remember(in)
 	if !still {
-		verdict := target.Unwanted(in.facts, in.targets, in.refusals, in.existing, in.outside)
-		verdict.Remove = slices.DeleteFunc(verdict.Remove, func(r target.Removal) bool { return h.isLeaving(r.Deployment) })
-		if out.removalPaused = target.CheckRemovals(bundle, h.Config.Get().MaxRemoved, verdict, len(in.existing)); out.removalPaused == nil {
+		if out.removalPaused = paused; paused == nil {
 			out.retry = errors.Join(out.retry, h.prune(in, verdict.Remove))
+			h.countRemovals(in, verdict.Remove)
 		}
 		out.deferredRemovals = len(verdict.Deferred)
 		out.retry = errors.Join(out.retry, h.sweepCopies(in))

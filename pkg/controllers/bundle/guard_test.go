@@ -2,6 +2,7 @@ package bundle
 
 import (
 	"regexp"
+	"slices"
 	"testing"
 	"time"
 
@@ -60,10 +61,6 @@ func TestRemovalGuard(t *testing.T) {
 		for _, name := range []string{"a", "b", "c", "d"} {
 			w.addCluster(name, prod)
 		}
-		confirm := func() {
-			token := regexp.MustCompile(`confirm-removal=(\w+)`).FindStringSubmatch(w.readyMessage())[1]
-			w.editBundle(`metadata: {annotations: {fleet.cattle.io/confirm-removal: "` + token + `"}}`)
-		}
 		w.editBundle(`spec: {rolloutStrategy: ` + strategy + `}`)
 		w.relabel("d", nil)
 		w.mustLook()
@@ -73,11 +70,64 @@ func TestRemovalGuard(t *testing.T) {
 		require.Regexp(t, `^False RemovalPaused .* Clusters: ws/b, ws/c$`, w.readyMessage())
 		assert.Equal(t, "other", w.deployment("a").Spec.Options.DefaultNamespace)
 		w.relabel("a", nil)
-		confirm()
+		w.confirmRemoval()
 		assert.True(t, w.isDeployed("a") && w.isDeployed("b") && w.isDeployed("c"), "the token was for other clusters")
-		confirm()
+		w.confirmRemoval()
 		assert.False(t, w.isDeployed("a") || w.isDeployed("b") || w.isDeployed("c"))
 		w.editBundle(`spec: {rolloutStrategy: {maxRemoved: half}}`)
 		assert.Contains(t, w.readyMessage(), "InvalidRollout spec.rolloutStrategy.maxRemoved")
 	}
+}
+
+func TestNewTargetsDoNotEndAPausedRemoval(t *testing.T) {
+	w := newWorld(t)
+	w.addCluster("a", prod)
+	w.addCluster("b", prod)
+	others := []string{"c", "d", "e", "f"}
+	for _, name := range others {
+		w.addCluster(name, map[string]string{"env": "dev"})
+	}
+	w.editBundle(`spec: {rolloutStrategy: {maxRemoved: 50%}}`)
+	w.editBundle(`spec: {targets: [{clusterSelector: {matchLabels: {env: dev}}}]}`)
+	w.mustLook()
+	require.Contains(t, w.readyMessage(), "RemovalPaused the bundle would be uninstalled from 2 of 2 clusters")
+	assert.True(t, w.isDeployed("a") && w.isDeployed("b"))
+	assert.False(t, slices.ContainsFunc(others, w.isDeployed))
+
+	w.confirmRemoval()
+	assert.False(t, w.isDeployed("a") || w.isDeployed("b"))
+	for _, name := range others {
+		assert.True(t, w.isDeployed(name), name)
+	}
+}
+
+func TestRelabelingClustersInTurnCountsAsOneChange(t *testing.T) {
+	w := newWorld(t)
+	for _, name := range []string{"a", "b", "c", "d"} {
+		w.addCluster(name, prod)
+	}
+	w.editBundle(`spec: {rolloutStrategy: {maxRemoved: 25%}}`)
+	unlabel := func(name string, after time.Duration) {
+		w.clock.SetTime(w.clock.Now().Add(after))
+		w.relabel(name, nil)
+		w.mustLook()
+	}
+	unlabel("a", time.Minute)
+	unlabel("b", time.Hour)
+	assert.False(t, w.isDeployed("a") || w.isDeployed("b"), "separate changes")
+	unlabel("c", time.Minute)
+	assert.Contains(t, w.readyMessage(), "from 1 of 2 clusters in addition to 1 recent removal(s)")
+	unlabel("c", time.Hour)
+	assert.True(t, w.isDeployed("c"), "the pause does not expire")
+	w.confirmRemoval()
+	assert.False(t, w.isDeployed("c"))
+
+	w.editBundle(`spec: {rolloutStrategy: {maxRemoved: 0%}}`)
+	unlabel("d", time.Minute)
+	assert.Contains(t, w.readyMessage(), "from 1 of 1 clusters, but maxRemoved allows 0")
+}
+
+func (w *world) confirmRemoval() {
+	token := regexp.MustCompile(`confirm-removal=(\w+)`).FindStringSubmatch(w.readyMessage())[1]
+	w.editBundle(`metadata: {annotations: {fleet.cattle.io/confirm-removal: "` + token + `"}}`)
 }

@@ -7,7 +7,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// state is what the handler keeps between reconciles. Losing it on a restart only costs reads and time.
+// state is what the handler keeps between reconciles. Losing it on a restart costs reads and time, and resets the
+// count of recent removals.
 type state struct {
 	bundles     table[string, bundleState] // by namespace/name
 	deployments table[types.UID, deploymentState]
@@ -16,12 +17,13 @@ type state struct {
 }
 
 type bundleState struct {
-	clusters        int           // how many it targets
-	statusWrittenAt time.Time     // spaces out status writes during a rollout
-	staleBackoff    time.Duration // the next delay if the cache is stale again
-	missingSince    time.Time     // set if the Bundle is gone but its BundleDeployments are not
-	kept            verdict       // why those BundleDeployments are kept
-	ignoredShard    string        // the shard label that an Event was recorded for
+	clusters        int            // how many it targets
+	statusWrittenAt time.Time      // spaces out status writes during a rollout
+	staleBackoff    time.Duration  // the next delay if the cache is stale again
+	missingSince    time.Time      // set if the Bundle is gone but its BundleDeployments are not
+	kept            verdict        // why those BundleDeployments are kept
+	ignoredShard    string         // the shard label that an Event was recorded for
+	removals        recentRemovals // what already counts toward maxRemoved
 }
 
 type deploymentState struct {
