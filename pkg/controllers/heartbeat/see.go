@@ -32,8 +32,15 @@ func (h *handler) see(lease *coordinationv1.Lease, cluster *fleet.Cluster) (evid
 	e := evidence{cluster: cluster, lease: lease, now: h.Clock.Now(), grace: h.grace(lease)}
 	var judge bool
 	if renewed := renewTime(lease); renewed.IsZero() && !cluster.Status.Agent.LastSeen.IsZero() {
-		e.legacy, e.grace = true, registration.Grace(h.checkin())
-		e.pulse, judge = h.tracker.observe(lease.Namespace, "", cluster.Status.Agent.LastSeen.Time, cluster.CreationTimestamp.Time, e.now, e.grace)
+		e.legacy = true
+		agent, created := cluster.Status.Agent, cluster.CreationTimestamp.Time
+		if agent.Version != "" && agent.LastSeen.Time.Before(created) {
+			// The status was restored without the Lease. Its check-in is not new, and the heartbeats' grace period applies.
+			created = time.Time{}
+		} else {
+			e.grace = registration.Grace(h.checkin())
+		}
+		e.pulse, judge = h.tracker.observe(lease.Namespace, "", agent.LastSeen.Time, created, e.now, e.grace)
 	} else {
 		e.pulse, judge = h.tracker.observe(lease.Namespace, holderOf(lease), renewed, lease.CreationTimestamp.Time, e.now, e.grace)
 	}
