@@ -58,16 +58,15 @@ type addressRow struct {
 	Message   string `json:"message,omitempty"`
 }
 
-func configuredAddress(c *cli.Context, h *hub) (hubaddress.Address, error) {
-	var cfg config.Config
+func readControllerConfig(c *cli.Context, h *hub) (cfg config.Config, _ error) {
 	stored, err := h.clients.CoreV1().ConfigMaps(c.String(flagSystem)).Get(c.Context, names.ControllerConfigMap, metav1.GetOptions{})
 	if err == nil {
 		cfg, _, err = config.Parse(stored.Data[names.ConfigKey], config.Config{})
 	}
 	if err != nil {
-		return hubaddress.Address{}, fmt.Errorf("reading ConfigMap %s/%s: %w", c.String(flagSystem), names.ControllerConfigMap, err)
+		return cfg, fmt.Errorf("reading ConfigMap %s/%s: %w", c.String(flagSystem), names.ControllerConfigMap, err)
 	}
-	return hubaddress.Configured(cfg), nil
+	return cfg, nil
 }
 
 func showAddresses(c *cli.Context) error {
@@ -78,10 +77,11 @@ func showAddresses(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	address, err := configuredAddress(c, h)
+	cfg, err := readControllerConfig(c, h)
 	if err != nil {
 		return err
 	}
+	address := hubaddress.Configured(cfg)
 	clusters, err := readAll[fleet.Cluster](c.Context, h, kindCluster, metav1.NamespaceAll)
 	if err != nil {
 		return fmt.Errorf("listing clusters: %w", err)
@@ -122,21 +122,31 @@ func addressFor(ctx context.Context, h *hub, c *fleet.Cluster, address hubaddres
 
 func (r *addressReport) add(c *fleet.Cluster, configured, wanted hubaddress.Address) {
 	row, count := addressRow{Workspace: c.Namespace, Name: c.Name, State: addressPending}, &r.Remaining
+	imported := c.Spec.KubeConfigSecret != ""
+	choice, invalid := hubaddress.ChoiceOf(c)
 	switch agent := c.Status.Agent; {
 	case agent.HubAddress == configured.Digest():
 		row.State, count = addressMoved, &r.Moved
 	case agent.HubAddress == wanted.Digest():
 		row.State, row.Message, count = addressCustom, "its kubeconfig Secret sets the URL or CA: "+wanted.URL, &r.Custom
-	case c.Spec.KubeConfigSecret == "" && c.Annotations[names.HubAddressAnnotation] == hubaddress.Keep:
-		row.State, row.Message, count = addressCustom, "annotated with "+names.HubAddressAnnotation+"=keep", &r.Custom
+	case !imported && invalid != nil:
+		row.State, row.Message = addressFailed, invalid.Error()
+	case !imported && choice == hubaddress.Keep:
+		row.State, row.Message, count = addressCustom, "keeps its own URL and CA ("+names.HubAddressAnnotation+"=keep)", &r.Custom
+	case !imported && choice == hubaddress.KeepURL && configured.SharesCA(agent.HubAddress):
+		row.State, row.Message, count = addressCustom, "has the hub's CA and keeps its own URL", &r.Custom
+	case !imported && configured.URL == "":
+		row.Message = "the hub has no apiServerURL to announce; set it in the values of the fleet chart"
 	case !recovery.IsConnected(c):
 		row.Message = "the agent is offline"
 	case agent.HubAddress == "":
 		row.Message = "the agent does not report its address; upgrade it"
 	case agent.HubAddressError != "":
 		row.State, row.Message = addressFailed, agent.HubAddressError
-	case c.Spec.KubeConfigSecret != "":
+	case imported:
 		row.Message = "waiting for the import; see `fleet cluster explain`"
+	case choice != "":
+		row.Message = "waiting for the agent's next heartbeat"
 	default:
 		row.Message = "if this lasts for several heartbeats, annotate the Cluster with " + names.HubAddressAnnotation + "=follow"
 	}

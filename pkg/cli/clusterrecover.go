@@ -3,11 +3,13 @@ package cli
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -15,6 +17,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
@@ -23,6 +26,7 @@ import (
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/recovery"
+	"github.com/rancher/fleet/pkg/registration"
 )
 
 // minRecoveryTTL is the shortest token lifetime that an API server grants.
@@ -66,10 +70,13 @@ func recoverClusters(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := w.readDenials(c.Context, clusters); err != nil {
+		return err
+	}
 	var rows []recoveryRow
 	for i := range clusters {
 		row := recoveryRow{Workspace: clusters[i].Namespace, Name: clusters[i].Name}
-		to, err := recovery.RecipientOf(&clusters[i])
+		to, err := w.recipientOf(c, &clusters[i])
 		if err == nil {
 			row.File, err = w.write(c.Context, &clusters[i], to)
 		} else if len(typed) == 0 {
@@ -111,10 +118,12 @@ type recoveryWriter struct {
 	ttl         time.Duration
 	address     hubaddress.Address
 	identity    hubidentity.Identity
+	// denials holds the name of the ClusterRegistration by which an agent was denied.
+	denials map[recovery.Recipient]string
 }
 
 func newRecoveryWriter(c *cli.Context) (w recoveryWriter, err error) {
-	w = recoveryWriter{dir: c.String("dir"), system: c.String(flagSystem), ttl: c.Duration("ttl")}
+	w = recoveryWriter{dir: c.String("dir"), system: c.String(flagSystem), ttl: c.Duration("ttl"), denials: map[recovery.Recipient]string{}}
 	if w.dir == "" {
 		return w, usagef("--dir is required: the directory to write the files to")
 	}
@@ -124,18 +133,15 @@ func newRecoveryWriter(c *cli.Context) (w recoveryWriter, err error) {
 	if w.hub, err = connect(c); err != nil {
 		return w, err
 	}
-	if w.address, err = configuredAddress(c, w.hub); err != nil {
+	cfg, err := readControllerConfig(c, w.hub)
+	if err != nil {
 		return w, err
 	}
-	if path := c.String("api-server-ca-file"); path != "" {
-		ca, err := os.ReadFile(path)
-		if err != nil {
-			return w, fmt.Errorf("--api-server-ca-file: %w", err)
-		}
-		w.address.CA = string(ca)
+	if w.address, err = recoveryAddress(c, hubaddress.Configured(cfg)); err != nil {
+		return w, err
 	}
-	if w.address.URL = cmp.Or(c.String("api-server-url"), w.address.URL); w.address.URL == "" {
-		return w, errors.New("the hub has no apiServerURL: set it in the values of the fleet chart, or pass --api-server-url")
+	if cfg.RecoveryURL == "" {
+		note(c, "Warning: this hub has no recoveryURL. Only agents that received one earlier look for these files, and they forget it when they reconnect.")
 	}
 	secret, err := w.hub.clients.CoreV1().Secrets(w.system).Get(c.Context, names.HubIdentitySecret, metav1.GetOptions{})
 	if err == nil {
@@ -144,7 +150,70 @@ func newRecoveryWriter(c *cli.Context) (w recoveryWriter, err error) {
 	if err != nil {
 		return w, fmt.Errorf("reading the signing key in Secret %s/%s: %w", w.system, names.HubIdentitySecret, err)
 	}
-	return w, os.MkdirAll(w.dir, 0o755)
+	if err := os.MkdirAll(w.dir, 0o755); err != nil {
+		return w, fmt.Errorf("--dir: %w", err)
+	}
+	return w, nil
+}
+
+// recoveryAddress applies the flags to the hub's address. An agent could report a mistake only in its own cluster.
+func recoveryAddress(c *cli.Context, address hubaddress.Address) (hubaddress.Address, error) {
+	if address.URL = cmp.Or(c.String("api-server-url"), address.URL); address.URL == "" {
+		return address, errors.New("the hub has no apiServerURL: set it in the values of the fleet chart, or pass --api-server-url")
+	}
+	if registration.ValidateServerURL(address.URL) != nil {
+		return address, errors.New("--api-server-url, or the hub's apiServerURL, must be an https URL without user, query or fragment, such as https://hub.example.com:6443")
+	}
+	source := "the hub's apiServerCA"
+	if path := c.String("api-server-ca-file"); path != "" {
+		ca, err := os.ReadFile(path)
+		if err != nil {
+			return address, fmt.Errorf("--api-server-ca-file: %w", err)
+		}
+		source, address.CA = "--api-server-ca-file "+path, string(ca)
+	} else if address.CA == "" {
+		return address, nil
+	}
+	if strings.Contains(address.CA, "PRIVATE KEY") {
+		return address, fmt.Errorf("%s contains a private key, which the recovery files would publish: keep only the certificates", source)
+	}
+	if !x509.NewCertPool().AppendCertsFromPEM([]byte(address.CA)) {
+		return address, fmt.Errorf("%s contains no PEM certificate", source)
+	}
+	return address, nil
+}
+
+func (w recoveryWriter) readDenials(ctx context.Context, clusters []fleet.Cluster) error {
+	workspaces := sets.New[string]()
+	for i := range clusters {
+		workspaces.Insert(clusters[i].Namespace)
+	}
+	for workspace := range workspaces {
+		err := each(ctx, w.hub, kindRequest, workspace, metav1.ListOptions{}, func(r *fleet.ClusterRegistration) error {
+			if agent, denied := recovery.DeniedBy(r); denied {
+				w.denials[agent] = r.Name
+			}
+			return nil
+		})
+		if err != nil {
+			return fmt.Errorf("listing the ClusterRegistrations in %s: %w", workspace, err)
+		}
+	}
+	return nil
+}
+
+func (w recoveryWriter) recipientOf(c *cli.Context, cluster *fleet.Cluster) (recovery.Recipient, error) {
+	to, err := recovery.RecipientOf(cluster)
+	if err != nil {
+		return to, err
+	}
+	if name, denied := w.denials[to]; denied {
+		return to, fmt.Errorf("its key was denied: delete ClusterRegistration %s to allow it again", name)
+	}
+	if agent := cluster.Status.Agent; !agent.LastSeen.IsZero() && agent.PublicKey == "" {
+		note(c, "Warning: the agent of cluster %s/%s is too old to look for a recovery file. Join it again with a registration token.", cluster.Namespace, cluster.Name)
+	}
+	return to, nil
 }
 
 func (w recoveryWriter) write(ctx context.Context, cluster *fleet.Cluster, to recovery.Recipient) (string, error) {

@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"fmt"
 	"strings"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
@@ -16,7 +17,11 @@ import (
 
 // Values of names.HubAddressAnnotation.
 const (
-	Keep   = "keep"
+	// Keep leaves the agent's URL and CA as they are.
+	Keep = "keep"
+	// KeepURL gives the agent only the hub's CA, for a site with its own route to the same API server.
+	KeepURL = "keep-url"
+	// Follow gives the agent the configured address even if that has not changed since the agent joined.
 	Follow = "follow"
 )
 
@@ -33,8 +38,27 @@ func Configured(cfg config.Config) Address {
 
 // Digest identifies an address, ignoring the differences that copying it into Helm values causes.
 func (a Address) Digest() string {
-	sum := sha256.Sum256([]byte(strings.TrimRight(a.URL, "/") + "\n" + strings.Join(strings.Fields(a.CA), "")))
+	return shortHash(strings.TrimRight(a.URL, "/")) + a.caDigest()
+}
+
+// SharesCA reports whether the address with that digest has the same CA.
+func (a Address) SharesCA(digest string) bool { return strings.HasSuffix(digest, a.caDigest()) }
+
+func (a Address) caDigest() string { return shortHash(strings.Join(strings.Fields(a.CA), "")) }
+
+func shortHash(text string) string {
+	sum := sha256.Sum256([]byte(text))
 	return hex.EncodeToString(sum[:8])
+}
+
+// ChoiceOf returns a Cluster's names.HubAddressAnnotation, which is empty if it is not set.
+func ChoiceOf(c *fleet.Cluster) (string, error) {
+	switch choice := c.Annotations[names.HubAddressAnnotation]; choice {
+	case "", Keep, KeepURL, Follow:
+		return choice, nil
+	default:
+		return "", fmt.Errorf("annotation %s is %.40q: use %s, %s or %s", names.HubAddressAnnotation, choice, Keep, KeepURL, Follow)
+	}
 }
 
 // Announcement is the value of names.AnnouncementAnnotation.
@@ -43,7 +67,8 @@ type Announcement struct {
 	Digest string `json:"digest,omitempty"`
 	// Changed is set once the configured address has changed. Until then an agent keeps the one it was installed with.
 	Changed bool `json:"changed,omitempty"`
-	// MoveTo is set only until the agent has switched, to keep the CA out of every heartbeat.
+	// MoveTo is set only until the agent has switched, to keep the CA out of every heartbeat. Without a URL, the agent
+	// keeps its own.
 	MoveTo *Address `json:"moveTo,omitempty"`
 	// RecoveryURL and HubKey are empty if recovery is disabled.
 	RecoveryURL string            `json:"recoveryURL,omitempty"`
@@ -70,10 +95,7 @@ func Announce(previous string, c *fleet.Cluster, cfg config.Config, hubKey ed255
 	if address := Configured(cfg); address.URL != "" {
 		next.Digest = address.Digest()
 		next.Changed = last.Changed || last.Digest != "" && last.Digest != next.Digest
-		choice := c.Annotations[names.HubAddressAnnotation]
-		if (next.Changed && choice != Keep || choice == Follow) && c.Status.Agent.HubAddress != next.Digest {
-			next.MoveTo = &address
-		}
+		next.MoveTo = moveTo(c, address, next.Changed)
 	}
 	if cfg.RecoveryURL != "" {
 		next.RecoveryURL, next.HubKey = cfg.RecoveryURL, hubKey
@@ -83,4 +105,17 @@ func Announce(previous string, c *fleet.Cluster, cfg config.Config, hubKey ed255
 	}
 	annotation, _ := json.Marshal(next) // strings and bytes always encode
 	return string(annotation)
+}
+
+func moveTo(c *fleet.Cluster, address Address, changed bool) *Address {
+	used := c.Status.Agent.HubAddress
+	switch choice, err := ChoiceOf(c); {
+	case err != nil: // `fleet cluster addresses` reports it
+		return nil
+	case choice == KeepURL && !address.SharesCA(used):
+		return &Address{CA: address.CA}
+	case (choice == Follow || choice == "" && changed) && used != address.Digest():
+		return &address
+	}
+	return nil
 }

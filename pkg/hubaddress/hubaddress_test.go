@@ -23,6 +23,7 @@ func TestAnnounce(t *testing.T) {
 		{"nor is its return", "a", "site", "", false},
 		{"changed", "b", "site", "", true},
 		{"opted out", "b", "site", Keep, false},
+		{"a mistyped choice", "b", "site", "Keep", false},
 		{"moved", "b", "b/", "", false},
 		{"fell back", "b", "site", "", true},
 	} {
@@ -33,5 +34,15 @@ func TestAnnounce(t *testing.T) {
 		a, ok := Parse(annotation)
 		require.True(t, ok)
 		assert.Equal(t, step.moves, a.MoveTo != nil, step.name)
+	}
+}
+
+func TestSiteWithItsOwnURLGetsOnlyTheCA(t *testing.T) {
+	var c fleet.Cluster
+	c.Annotations = map[string]string{names.HubAddressAnnotation: KeepURL}
+	for used, want := range map[string]*Address{"old": {CA: "new"}, "new\n": nil} {
+		c.Status.Agent.HubAddress = Address{URL: "site", CA: used}.Digest()
+		a, _ := Parse(Announce("", &c, config.Config{APIServerURL: "hub", APIServerCA: []byte("new")}, nil))
+		assert.Equal(t, want, a.MoveTo, used)
 	}
 }

@@ -10,7 +10,7 @@ const (
 	IssuerAnnotation = "fleet.cattle.io/issuer"
 	// AnnouncementAnnotation on a heartbeat Lease tells the agent how to reach the hub.
 	AnnouncementAnnotation = "fleet.cattle.io/announcement"
-	// HubAddressAnnotation on a Cluster is "keep" or "follow": whether its agent switches to the configured hub address.
+	// HubAddressAnnotation on a Cluster is "keep", "keep-url" or "follow": whether its agent switches to the configured hub address.
 	HubAddressAnnotation = "fleet.cattle.io/hub-address"
 	// RecoveryLabel on a registration token is the UID of the Cluster that it recovers.
 	RecoveryLabel = "fleet.cattle.io/recovery-for"

@@ -123,3 +123,11 @@ func NewGrant(c *fleet.Cluster, values *corev1.Secret, address hubaddress.Addres
 	}
 	return g, nil
 }
+
+// DeniedBy returns the agent whose ClusterRegistration was denied, if it was. The hub would reject it again, so it gets no file.
+func DeniedBy(r *fleet.ClusterRegistration) (Recipient, bool) {
+	if r.Status.Approval == nil || r.Status.Approval.Decision != "deny" || r.Status.ClusterName == "" || r.Spec.Identity == nil {
+		return Recipient{}, false
+	}
+	return Recipient{Workspace: r.Namespace, Cluster: r.Status.ClusterName, PublicKey: r.Spec.Identity.PublicKey}, true
+}

@@ -123,6 +123,9 @@ func (s *Supervisor) maintainLink(ctx context.Context) error {
 			return err
 		}
 	}
+	if a.MoveTo != nil && a.MoveTo.URL == "" {
+		a.MoveTo.URL = c.server
+	}
 	if a.MoveTo == nil || a.MoveTo.Digest() == c.address().Digest() {
 		s.setAddressError("")
 		s.runLinkJob(ctx, "", nil)

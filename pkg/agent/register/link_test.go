@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/ed25519"
 	"encoding/json"
+	"encoding/pem"
 	"errors"
 	"net/http"
 	"net/http/httptest"
@@ -48,6 +49,24 @@ func TestAgentTestsANewAddressSwitchesAndFallsBack(t *testing.T) {
 		return w.stored().server == old.URL()
 	})
 	assert.Equal(t, c.token, w.registered(a).token)
+}
+
+func TestAgentKeepsItsURLIfOnlyACAIsAnnounced(t *testing.T) {
+	h, w, a, _ := registeredWorld(t, hubtest.Options{})
+	both := string(h.CA()) + string(newHub(t, hubtest.Options{}).CA())
+	a.announce(hubaddress.Announcement{MoveTo: &hubaddress.Address{CA: both}})
+	w.eventually("the agent switches", func() bool { return string(w.stored().ca) == both })
+	assert.Equal(t, h.URL(), w.stored().server)
+}
+
+func TestRecoveryServerMayHaveACertificateFromTheHubsCA(t *testing.T) {
+	server := httptest.NewTLSServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) { _, _ = out.Write([]byte(r.URL.Path)) }))
+	defer server.Close()
+	_, err := download(t.Context(), server.URL, nil, "file")
+	require.ErrorContains(t, err, "certificate")
+	file, err := download(t.Context(), server.URL+"/fleet/", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), "file")
+	require.NoError(t, err)
+	assert.Equal(t, "/fleet/file", string(file))
 }
 
 func TestAgentRecoversOnlyWithAValidFile(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/rancher/fleet/pkg/agent/hub"
+	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/recovery"
 	"github.com/rancher/fleet/pkg/safetext"
 )
@@ -58,7 +59,7 @@ func (r *rescue) recoverFrom(ctx context.Context, base string) (stored, error) {
 		return stored{}, err
 	}
 	verifier := recovery.Verifier{HubKey: old.fallback.HubKey, Identity: id, Workspace: old.workspace, Cluster: old.cluster, LastUsed: old.fallback.LastFile}
-	file, err := download(ctx, base, verifier.Recipient().FileName())
+	file, err := download(ctx, base, old.ca, verifier.Recipient().FileName())
 	if err != nil {
 		return stored{}, err
 	}
@@ -95,7 +96,7 @@ func (r *rescue) registerWith(ctx context.Context, grant recovery.Grant) (stored
 }
 
 // download sends no credential, and follows no redirect: the server is not trusted to direct requests from inside the cluster.
-func download(ctx context.Context, base, name string) ([]byte, error) {
+func download(ctx context.Context, base string, hubCA []byte, name string) ([]byte, error) {
 	address, err := url.JoinPath(base, name)
 	if err != nil {
 		return nil, err
@@ -106,6 +107,13 @@ func download(ctx context.Context, base, name string) ([]byte, error) {
 	}
 	request.Close = true
 	client := http.Client{Timeout: hub.CallTimeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	if request.URL.Scheme == "https" {
+		// The file is signed, so the hub's CA can be trusted in every TLS mode. This also applies the CA of an HTTPS proxy.
+		if client.Transport, err = clientconfig.ForWebServer(base, hubCA); err != nil {
+			return nil, err
+		}
+		defer client.CloseIdleConnections()
+	}
 	response, err := client.Do(request)
 	if err != nil {
 		return nil, err

@@ -61,8 +61,8 @@ func Register(ctx context.Context, deps Deps) *Files {
 
 func newHandler(deps Deps) *handler {
 	deps.Registrations.Cache().AddIndexer(denialsByKey, func(r *fleet.ClusterRegistration) ([]string, error) {
-		if deniesKey(r) {
-			return []string{r.Namespace + "/" + r.Status.ClusterName + "/" + r.Spec.Identity.PublicKey}, nil
+		if agent, denied := recovery.DeniedBy(r); denied {
+			return []string{agent.FileName()}, nil
 		}
 		return nil, nil
 	})
@@ -75,14 +75,12 @@ func newHandler(deps Deps) *handler {
 	return &handler{Deps: deps}
 }
 
-func deniesKey(r *fleet.ClusterRegistration) bool {
-	return r.Status.Approval != nil && r.Status.Approval.Decision == "deny" && r.Status.ClusterName != "" && r.Spec.Identity != nil
-}
-
 // clusterOf maps a recovery token, its Secret or a denied ClusterRegistration to its Cluster.
 func (h *handler) clusterOf(namespace, name string, obj runtime.Object) ([]relatedresource.Key, error) {
-	if r, ok := obj.(*fleet.ClusterRegistration); ok && deniesKey(r) {
-		return []relatedresource.Key{{Namespace: namespace, Name: r.Status.ClusterName}}, nil
+	if r, ok := obj.(*fleet.ClusterRegistration); ok {
+		if agent, denied := recovery.DeniedBy(r); denied {
+			return []relatedresource.Key{{Namespace: namespace, Name: agent.Cluster}}, nil
+		}
 	}
 	token, _ := obj.(*fleet.ClusterRegistrationToken)
 	var err error
@@ -140,7 +138,7 @@ const maxJoinTime = 30 * time.Second
 
 func (h *handler) issue(key string, c *fleet.Cluster, to recovery.Recipient) error {
 	// The hub would reject a denied key, and each new file would have the agent try again.
-	if denials, err := h.Registrations.Cache().GetByIndex(denialsByKey, key+"/"+to.PublicKey); err != nil || len(denials) > 0 {
+	if denials, err := h.Registrations.Cache().GetByIndex(denialsByKey, to.FileName()); err != nil || len(denials) > 0 {
 		h.files.remove(key)
 		return err
 	}

@@ -38,6 +38,13 @@ func WithTrust(cfg *rest.Config, mode string, ca []byte) error {
 	return withTrust(cfg, mode, ca, os.Getenv(EnvProxyCA))
 }
 
+// ForWebServer returns a transport without credentials for an https URL. It trusts the system's roots and ca.
+func ForWebServer(address string, ca []byte) (http.RoundTripper, error) {
+	cfg := &rest.Config{Host: address}
+	err := WithTrust(cfg, TLSSystemStore, ca)
+	return cfg.Transport, err
+}
+
 func withTrust(cfg *rest.Config, mode string, ca []byte, proxyCA string) error {
 	roots, err := rootsFor(mode, ca)
 	if err != nil {
