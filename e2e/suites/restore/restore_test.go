@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -19,10 +20,12 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/rancher/fleet/e2e/certs"
 	"github.com/rancher/fleet/e2e/lab"
 	"github.com/rancher/fleet/e2e/shim"
 	"github.com/rancher/fleet/e2e/stage"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/hubaddress"
 	"github.com/rancher/fleet/pkg/names"
 )
 
@@ -54,6 +57,27 @@ func (f *fixture) changeAddress(t *testing.T) {
 	f.setAddress(t, front.URL(), front.CA())
 	require.Contains(t, f.awaitAddresses(t, "2 of 2 clusters have moved"), "can be retired")
 	f.deliver(t, "after-move", imported, joined)
+	f.rotateCA(t, front)
+}
+
+// rotateCA follows docs/guides/rotate.md. For its last step, the token-joined cluster accepts only a new CA.
+func (f *fixture) rotateCA(t *testing.T, front *shim.TLS) {
+	next, err := certs.NewAuthority("next")
+	require.NoError(t, err)
+	f.setAddress(t, front.URL(), slices.Concat(front.CA(), next.Cert))
+	f.awaitAddresses(t, "2 of 2 clusters have moved")
+	require.NoError(t, front.Serve(next, time.Hour))
+
+	annotate := func(choice string) {
+		patch := fmt.Appendf(nil, `{"metadata":{"annotations":{%q:%q}}}`, names.HubAddressAnnotation, choice)
+		_, err := f.hub.Hub.Dynamic.Resource(stage.Clusters).Namespace(stage.Workspace).Patch(t.Context(), joined, types.MergePatchType, patch, metav1.PatchOptions{})
+		require.NoError(t, err)
+	}
+	annotate(hubaddress.KeepURL)
+	f.setAddress(t, front.URL(), next.Cert)
+	f.awaitAddresses(t, "2 of 2 clusters have moved")
+	annotate("")
+	f.deliver(t, "after-rotation", imported, joined)
 }
 
 func (f *fixture) restoreDestroyedHub(t *testing.T) {
