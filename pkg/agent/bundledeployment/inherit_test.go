@@ -2,9 +2,30 @@ package bundledeployment
 
 import (
 	"context"
+	"net/http"
+	"testing"
 
+	"github.com/stretchr/testify/assert"
+
+	"github.com/rancher/fleet/pkg/agent/internal/apitest"
 	"github.com/rancher/fleet/pkg/helmdeployer"
 )
 
 // Inherit does nothing here: pkg/helmdeployer and the restore suite test it with real releases.
 func (d *deployer) Inherit(context.Context, helmdeployer.Owner, string) error { return nil }
+
+// The watch of a deleted Cluster's agent stays open, and delivers the BundleDeployments of a Cluster with the same name.
+func TestAgentWithoutPermissionsDeploysNothingFromItsOpenWatch(t *testing.T) {
+	w := start(t)
+	w.put("first")
+	w.isDeployed("first")
+	w.hub.Guard("deleted", func(c apitest.Call) int {
+		if c.On("get", contentKind) { // the agent may have it in its cache
+			return 0
+		}
+		return http.StatusForbidden
+	})
+	w.put("second")
+	w.eventually("it is reconciled", func() bool { return w.memory.isFailing("second") })
+	assert.Empty(t, w.deployer.jobsOf("second"))
+}

@@ -103,6 +103,11 @@ func (c *Client) Origin(ctx context.Context, namespace string) (string, error) {
 	found, err := c.kube.CoreV1().Namespaces().Get(ctx, namespace, metav1.GetOptions{})
 	switch {
 	case AnswerOf(err) == Forbidden:
+		// Upstream Fleet never allows this read. An agent that has lost all permissions gets the same answer, while its open
+		// watch still delivers the BundleDeployments of a recreated Cluster.
+		if err := c.Test(ctx, namespace); err != nil {
+			return "", fmt.Errorf("checking access to the hub's namespace %s: %w", namespace, err)
+		}
 		return "", nil
 	case err != nil:
 		return "", fmt.Errorf("the hub's namespace %s: %w", namespace, err)
