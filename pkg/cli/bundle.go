@@ -66,7 +66,7 @@ func printBundles(out io.Writer, rows []delivery.Row, namespace string, now time
 		return nothing(out, "bundles", namespace)
 	}
 	return columns(out, func(table io.Writer) {
-		fmt.Fprintln(table, "WORKSPACE\tNAME\tSTATE\tCLUSTERS READY\tAGE\tWAITS FOR")
+		fmt.Fprintln(table, "WORKSPACE\tNAME\tSTATE\tCLUSTERS READY\tAGE\tMESSAGE")
 		for _, r := range rows {
 			state := stateWithPause(r)
 			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", r.Workspace, r.Name, state, r.ReadyClusters, ago(&r.Created, now), orDash(cut(r.Message, widthCell)))

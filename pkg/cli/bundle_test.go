@@ -101,7 +101,7 @@ func TestBundlesAreListed(t *testing.T) {
 	code, out, errOut := typed("bundle", "list")
 	require.Zero(t, code, errOut)
 	rows := cells(out)
-	assert.Equal(t, []string{"WORKSPACE", "NAME", "STATE", "CLUSTERS READY", "AGE", "WAITS FOR"}, rows[0])
+	assert.Equal(t, []string{"WORKSPACE", "NAME", "STATE", "CLUSTERS READY", "AGE", "MESSAGE"}, rows[0])
 	assert.Equal(t, []string{"fleet-default", "app", "NotReady", "1/2"}, rows[1][:4])
 	assert.Equal(t, "NotReady(1) [Cluster ?one]", rows[1][5])
 	assert.Equal(t, []string{"team", "app", "Ready, paused", "0/0"}, rows[2][:4])

@@ -1,16 +1,21 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
 	"time"
 
+	"github.com/rancher/fleet/pkg/explain"
 	"github.com/rancher/fleet/pkg/explain/delivery"
 )
 
 // shownClusters is how many clusters the text tells the errors of; all are in JSON and YAML.
 const shownClusters = 10
+
+// rolloutSteps has the words for the steps whose JSON value is not self-explanatory.
+var rolloutSteps = map[string]string{delivery.StepEarlier: "queued", delivery.StepLeft: "not updated"}
 
 // printBundle tells for people. All texts of others come in a form that may be shown.
 func printBundle(out io.Writer, e delivery.Explanation, now time.Time) error {
@@ -28,7 +33,7 @@ func (t *explainText) bundleHead(e delivery.Explanation) {
 	if e.Paused {
 		more = ", paused"
 	}
-	t.line("Bundle %s/%s: %s%s, %s clusters ready, %s old", e.Workspace, e.Name, e.State, more, e.ReadyClusters, ago(&e.Created, t.now))
+	t.line("Bundle %s/%s: %s%s, %s clusters ready, %s old", e.Workspace, e.Name, explain.DisplayName(e.State), more, e.ReadyClusters, ago(&e.Created, t.now))
 	if e.Problem != "" {
 		t.wrapped("Blocked until this is fixed: ", "  ", e.Problem)
 	}
@@ -87,10 +92,10 @@ func (t *explainText) clusters(list []delivery.Cluster) {
 	}
 	t.line("")
 	t.table(func(table io.Writer) {
-		fmt.Fprintln(table, "CLUSTER\tSTATE\tSTEP\tPARTITION\tRUNS\tWAITS FOR")
+		fmt.Fprintln(table, "CLUSTER\tSTATE\tSTEP\tPARTITION\tDEPLOYED\tWAITING FOR")
 		for _, c := range list {
 			waits := wrap(orDash(c.WaitsFor), widthDetail)
-			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", clusterName(c), c.State, c.Step, orDash(cut(c.Partition, widthID*2)),
+			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", clusterName(c), c.State, cmp.Or(rolloutSteps[c.Step], c.Step), orDash(cut(c.Partition, widthID*2)),
 				orDash(cut(c.Content, widthID)), waits[0])
 			for _, line := range waits[1:] {
 				fmt.Fprintf(table, "\t\t\t\t\t%s\n", line)

@@ -90,13 +90,13 @@ func printClusters(out io.Writer, rows []clusterRow, namespace string, now time.
 		return nothing(out, "clusters", namespace)
 	}
 	return columns(out, func(table io.Writer) {
-		fmt.Fprintln(table, "WORKSPACE\tNAME\tSTATE\tJOINED BY\tAGENT\tLAST HEARTBEAT\tWAITS FOR")
+		fmt.Fprintln(table, "WORKSPACE\tNAME\tSTATE\tJOINED BY\tAGENT\tLAST HEARTBEAT\tMESSAGE")
 		for _, r := range rows {
 			beat := "never"
 			if r.LastHeartbeat != nil {
 				beat = ago(r.LastHeartbeat, now) + " ago"
 			}
-			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", printable(r.Workspace, maxName), printable(r.Name, maxName), r.State,
+			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", printable(r.Workspace, maxName), printable(r.Name, maxName), explain.DisplayName(r.State),
 				r.JoinedBy, orDash(printable(r.AgentVersion, maxWord)), beat, orDash(cut(printable(r.WaitsFor, maxSentence), widthCell)))
 		}
 	})

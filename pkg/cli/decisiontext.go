@@ -36,7 +36,7 @@ func printDecided(out io.Writer, r explain.Request, cluster *fleet.Cluster) erro
 			return
 		}
 		state, _ := registration.StateOf(cluster)
-		row("  state", strings.TrimSpace(state+" "+cluster.Status.Agent.Version))
+		row("  state", strings.TrimSpace(explain.DisplayName(state)+" "+cluster.Status.Agent.Version))
 		if pin, err := registration.PinOf(cluster.Annotations); err == nil && pin != nil {
 			row("  bound to", "key "+pin.Fingerprint+" of cluster UID "+orDash(pin.ClusterUID))
 		}

@@ -62,12 +62,12 @@ func (t *explainText) wrapped(first, rest, text string) {
 
 func (t *explainText) head(e explain.Explanation) {
 	if e.Exists {
-		t.line("Cluster %s/%s: %s, %s", e.Workspace, e.Name, e.State, joinedBy[e.JoinedBy])
+		t.line("Cluster %s/%s: %s, %s", e.Workspace, e.Name, explain.DisplayName(e.State), joinedBy[e.JoinedBy])
 	} else {
-		t.line("%s/%s has no Cluster yet: %s, %s", e.Workspace, e.Name, e.State, joinedBy[e.JoinedBy])
+		t.line("%s/%s has no Cluster yet: %s, %s", e.Workspace, e.Name, explain.DisplayName(e.State), joinedBy[e.JoinedBy])
 	}
 	if e.WaitsFor != "" {
-		t.wrapped("Waits for: ", "  ", brief(e.WaitsFor))
+		t.wrapped("Waiting for: ", "  ", brief(e.WaitsFor))
 	}
 	t.wrapped("Next: ", "  ", brief(e.Next))
 	t.line("")
@@ -77,8 +77,8 @@ func (t *explainText) steps(steps []explain.Step) {
 	t.table(func(table io.Writer) {
 		fmt.Fprintln(table, "STEP\tSTATE\tSINCE\tAGE\tDETAIL")
 		for _, s := range steps {
-			detail := wrap(brief(orDash(reasoned(s.Reason, s.Detail))), widthDetail)
-			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", s.Step, s.State, clock(s.Since), ago(s.Since, t.now), detail[0])
+			detail := wrap(brief(orDash(reasoned(explain.DisplayName(s.Reason), s.Detail))), widthDetail)
+			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", s.Title(), s.State.Title(), clock(s.Since), ago(s.Since, t.now), detail[0])
 			for _, line := range detail[1:] {
 				fmt.Fprintf(table, "\t\t\t\t%s\n", line)
 			}

@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/explain"
 	"github.com/rancher/fleet/pkg/explain/delivery"
 	"github.com/rancher/fleet/pkg/hubview"
 	"github.com/rancher/fleet/pkg/names"
@@ -68,9 +69,9 @@ func printGitRepos(out io.Writer, rows []delivery.GitRepoRow, namespace string, 
 
 func stateWithPause(r delivery.Row) string {
 	if r.Paused {
-		return r.State + ", paused"
+		return explain.DisplayName(r.State) + ", paused"
 	}
-	return r.State
+	return explain.DisplayName(r.State)
 }
 
 func explainGitRepo(c *cli.Context) error {

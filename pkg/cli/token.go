@@ -13,6 +13,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/explain"
 	"github.com/rancher/fleet/pkg/hubview"
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/overview"
@@ -159,7 +160,7 @@ func printTokens(out io.Writer, rows []tokenRow, namespace string, now time.Time
 	return columns(out, func(table io.Writer) {
 		fmt.Fprintln(table, "WORKSPACE\tNAME\tSTATE\tEXPIRES\tVALID FOR\tSECRET\tNOTE")
 		for _, r := range rows {
-			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", r.Workspace, r.Name, printable(r.State, maxWord), until(r.Expires, now),
+			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", r.Workspace, r.Name, printable(explain.DisplayName(r.State), maxWord), until(r.Expires, now),
 				cut(printable(r.limits(), maxSentence), widthDetail), orDash(r.Secret), orDash(cut(printable(r.Message, maxSentence), widthCell)))
 		}
 	})

@@ -1,7 +1,6 @@
 package dashboard
 
 import (
-	"cmp"
 	"html/template"
 	"strings"
 	"time"
@@ -15,28 +14,11 @@ import (
 const maxMessageLength = 1000
 
 var templateFuncs = template.FuncMap{
-	"tone":      tone,
-	"relative":  relative,
-	"stepTitle": func(step string) string { return cmp.Or(stepTitles[step], step) },
-	"stepState": func(state explain.State) string { return cmp.Or(stepStates[state], "Unknown") },
+	"tone":     tone,
+	"relative": relative,
 	"message": func(text string) string {
 		return safetext.ForTerminal(strings.Join(strings.Fields(text), " "), maxMessageLength)
 	},
-}
-
-var stepTitles = map[string]string{
-	explain.StepPlace:      "Namespace on the hub",
-	explain.StepToken:      "Registration token",
-	explain.StepAgent:      "Agent installation",
-	explain.StepRequest:    "Registration request",
-	explain.StepGrant:      "Access grant",
-	explain.StepCredential: "Credential",
-	explain.StepHeartbeat:  "First heartbeat",
-	explain.StepAfter:      "Current health",
-}
-
-var stepStates = map[explain.State]string{
-	explain.Done: "Done", explain.Waits: "Waiting", explain.Failed: "Failed", explain.Ahead: "Not started", explain.Off: "Disabled",
 }
 
 // tone returns the CSS class that gives a state its color and symbol. Other states are the reasons of failed conditions.

@@ -9,7 +9,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/rancher/fleet/pkg/agentupgrade"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/explain"
@@ -54,11 +53,8 @@ type Item struct {
 	Message   string `json:"message,omitempty"`
 }
 
-// stateNames has the usual Kubernetes words for states that older commands keep for compatibility.
-var stateNames = map[string]string{registration.StateSilent: "Offline", registration.StateLeaving: "Deleting", agentupgrade.TakenBack: "RolledBack"}
-
 func newItem(workspace, name, state, message string) Item {
-	return Item{workspace, name, cmp.Or(stateNames[state], state), message}
+	return Item{workspace, name, explain.DisplayName(state), message}
 }
 
 // NamedSection is a Section with the words to present it.
