@@ -15,8 +15,10 @@ var (
 	// copyAnnotation matches the annotations in which tools store a copy of the whole object.
 	copyAnnotation = regexp.MustCompile(`(last-applied[\w-]*|/applied|/original)$`)
 
-	urlCredentials = regexp.MustCompile(`(://)[^/\s"]+@`)
-	urlQuery       = regexp.MustCompile(`(://[^\s"?]+\?)[^\s"]+`)
+	// urlCredentials also matches a password with an unescaped slash, but not the port in HOST:5000/chart@sha256:DIGEST.
+	urlCredentials = regexp.MustCompile(`(://)(?:[^/\s":]*:\d*[^\d/\s"][^\s"]*|[^/\s"]+)@`)
+	// urlQuery also matches the addresses without a scheme that helm.chart accepts, such as git@HOST:REPO?sshkey=KEY.
+	urlQuery = regexp.MustCompile(`(://[^\s"?]+\?|[^\s"?]\?[\w.-]+=)[^\s"]+`)
 	// Status messages repeat the patch of a modified resource.
 	patchInMessage = regexp.MustCompile(`( modified )\{.*`)
 )
