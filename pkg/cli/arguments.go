@@ -25,9 +25,20 @@ func strict(commands []*cli.Command) {
 
 func mistyped(_ *cli.Context, err error, _ bool) error { return &usage{err} }
 
+// upstreamCommands names the replacements for upstream Fleet's other commands.
+var upstreamCommands = map[string]string{
+	"fleet test":      "use `fleet target --explain` and `fleet deploy --dry-run`",
+	"fleet monitor":   "use `fleet status -o json`, or a list with -w",
+	"fleet analyze":   "use `fleet status`, then `fleet cluster explain`, `fleet gitrepo explain` or `fleet bundle explain`",
+	"fleet gitcloner": "use `git clone`; the hub fetches repositories itself",
+}
+
 // needsCommand runs where no command was recognised.
 func needsCommand(c *cli.Context) error {
 	if word := c.Args().First(); word != "" {
+		if use, found := upstreamCommands[c.Command.HelpName+" "+word]; found {
+			return usagef("%s is a command of upstream Fleet only: %s", word, use)
+		}
 		return usagef("unknown command %.64q; the commands of %s are %s", word, c.Command.HelpName, known(c.Command.Subcommands))
 	}
 	return cli.ShowSubcommandHelp(c)

@@ -3,17 +3,24 @@ package cli
 import (
 	"fmt"
 	"io"
+	"maps"
 	"os"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 	"helm.sh/helm/v3/pkg/chartutil"
 	"helm.sh/helm/v3/pkg/strvals"
 
+	"github.com/rancher/fleet/charts"
 	"github.com/rancher/fleet/pkg/userfile"
+	"github.com/rancher/fleet/pkg/version"
 )
 
 // maxValuesFile is the size limit of the Secret in which Helm stores the values.
 const maxValuesFile = 1 << 20
+
+// openValues accept more keys than their defaults have.
+var openValues = []string{"global", "extraLabels", "extraAnnotations"}
 
 func chartValueFlags(chart string) []cli.Flag {
 	return []cli.Flag{
@@ -23,8 +30,8 @@ func chartValueFlags(chart string) []cli.Flag {
 	}
 }
 
-// chartValues merges the flags in the same order as helm.
-func chartValues(c *cli.Context) (chartutil.Values, error) {
+// chartValues merges the flags in the same order as helm, and warns about values that the chart does not have.
+func chartValues(c *cli.Context, chartName string) (chartutil.Values, error) {
 	values := chartutil.Values{}
 	for _, file := range c.StringSlice("values") {
 		data, err := readValuesFile(c, file)
@@ -47,7 +54,30 @@ func chartValues(c *cli.Context) (chartutil.Values, error) {
 			return nil, usagef("--set-string: %w", err)
 		}
 	}
+	chart, err := charts.Load(chartName, version.Version)
+	if err != nil {
+		return nil, err
+	}
+	for _, path := range unknownValues(chart.Values, values, "") {
+		note(c, "Warning: the %s chart has no value %s; check its spelling and indentation.", chartName, path)
+	}
 	return values, nil
+}
+
+// unknownValues returns the paths that have no default. A mapping whose default is empty accepts any key.
+func unknownValues(defaults, given map[string]any, prefix string) (paths []string) {
+	for _, key := range slices.Sorted(maps.Keys(given)) {
+		value, known := defaults[key]
+		innerDefaults, _ := value.(map[string]any)
+		inner, _ := given[key].(map[string]any)
+		switch {
+		case !known:
+			paths = append(paths, prefix+key)
+		case len(innerDefaults) > 0 && !slices.Contains(openValues, prefix+key):
+			paths = append(paths, unknownValues(innerDefaults, inner, prefix+key+".")...)
+		}
+	}
+	return paths
 }
 
 func readValuesFile(c *cli.Context, path string) ([]byte, error) {

@@ -63,7 +63,7 @@ func cleanupGitJobs(c *cli.Context) error {
 }
 
 func runCleanup(c *cli.Context, clean func(*cleanup.Cleaner) error) error {
-	client, err := hubUserClient(c)
+	client, err := connectUser(c)
 	if err != nil {
 		return err
 	}

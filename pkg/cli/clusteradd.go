@@ -77,7 +77,7 @@ func clusterAddOptions(c *cli.Context) (o join.AddOptions, err error) {
 	if o.Labels, err = labels.ConvertSelectorToLabelsMap(strings.Join(c.StringSlice("label"), ",")); err != nil {
 		return o, usagef("--label must be KEY=VALUE: %w", err)
 	}
-	if o.AgentValues, err = chartValues(c); err != nil {
+	if o.AgentValues, err = chartValues(c, charts.Agent); err != nil {
 		return o, err
 	}
 	switch {

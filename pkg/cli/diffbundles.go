@@ -40,7 +40,7 @@ func diffBundles(c *cli.Context) error {
 	if c.Bool("fleet-yaml") && (filter.BundleDeployment == "" || c.Bool("json")) {
 		return usagef("--fleet-yaml needs --bundle-deployment, and cannot be combined with --json")
 	}
-	client, err := hubUserClient(c)
+	client, err := connectUser(c)
 	if err != nil {
 		return err
 	}

@@ -42,7 +42,7 @@ func dumpHub(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	client, err := hubUserClient(c)
+	client, err := connectUser(c)
 	if err != nil {
 		return err
 	}
@@ -61,6 +61,9 @@ func dumpHub(c *cli.Context) error {
 		note(c, "Warning: skipped %s", warning)
 	}
 	note(c, "Wrote %d objects from %s to %s.", result.Objects, cmp.Or(options.Workspace, "all workspaces"), path)
+	if !c.IsSet(flagNamespace) && !c.Bool(flagAll) {
+		note(c, "Other workspaces, such as %s, are not included: use -n or -A.", names.DefaultWorkspace)
+	}
 	if options.Secrets == dump.Full || options.Content == dump.Full {
 		note(c, "Warning: the archive may contain credentials.")
 	}

@@ -61,7 +61,7 @@ func installHub(c *cli.Context) error {
 }
 
 func installValues(c *cli.Context) (chartutil.Values, error) {
-	values, err := chartValues(c)
+	values, err := chartValues(c, charts.Hub)
 	if err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -28,10 +29,34 @@ func TestSetupAndSupportCommandsRejectBadFlags(t *testing.T) {
 		"dump -n ws --bundle a --helmop b":                         "only one of",
 		"bundlediff --fleet-yaml":                                  "needs --bundle-deployment",
 		"cleanup clusterregistration --min 5s":                     "--min",
+		"monitor --watch":                                          "fleet status -o json",
 		"cleanup gitjob --batch-size 0":                            "--batch-size",
 	} {
 		code, _, message := typed(append(strings.Fields(line), "--kubeconfig", missing)...)
 		assert.NotZero(t, code, line)
 		assert.Contains(t, message, want, line)
+	}
+}
+
+func TestUnknownValuesAreReported(t *testing.T) {
+	_, _, message := typed("install", "--kubeconfig", filepath.Join(t.TempDir(), "missing"),
+		"--set", "replicas=2,controller.replica=2,controller.replicas=2,nodeSelector.zone=a,extraLabels.gitjob.team=a,agentUpgrade.canary.matchLabels.a=b")
+	assert.Equal(t, [][]string{{"no value controller.replica;"}, {"no value replicas;"}}, regexp.MustCompile(`no value \S+`).FindAllStringSubmatch(message, -1))
+}
+
+func TestClusterAddDoesNotSuggestAHubInTheDownstreamCluster(t *testing.T) {
+	h := newTestHub(t, "")
+	code, _, message := typed("cluster", "add", "hub")
+	assert.Equal(t, 1, code)
+	assert.Contains(t, message, "name the hub's context with --context")
+	assert.NotContains(t, message, "fleet install")
+	assert.Empty(t, h.Writes())
+}
+
+func TestSupportCommandsWarnWithoutAController(t *testing.T) {
+	newTestHub(t, "").stopController()
+	for _, line := range []string{"bundlediff", "cleanup clusterregistration", "dump -p -"} {
+		_, _, message := typed(strings.Fields(line)...)
+		assert.Contains(t, message, "fleet-controller is not running", line)
 	}
 }

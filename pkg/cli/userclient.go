@@ -22,6 +22,15 @@ func hubUserClient(c *cli.Context) (*userclient.Client, error) {
 	return newUserClient(c.String(flagKubeconfig), c.String(flagContext))
 }
 
+// connectUser is hubUserClient for commands that expect a running hub.
+func connectUser(c *cli.Context) (*userclient.Client, error) {
+	client, err := hubUserClient(c)
+	if err == nil {
+		warnIfNoController(c)
+	}
+	return client, err
+}
+
 func newUserClient(kubeconfig, context string) (*userclient.Client, error) {
 	if known := clientconfig.UserContexts(kubeconfig); context != "" && len(known) > 0 && !slices.Contains(known, context) {
 		return nil, fmt.Errorf("%s has no context %.253q; available: %s", cmp.Or(kubeconfig, "the kubeconfig"), context, strings.Join(known, ", "))

@@ -14,6 +14,7 @@ import (
 	"github.com/rancher/fleet/charts"
 	"github.com/rancher/fleet/pkg/helmdeployer/helmclient"
 	"github.com/rancher/fleet/pkg/kube/userclient"
+	"github.com/rancher/fleet/pkg/registration"
 	"github.com/rancher/fleet/pkg/version"
 )
 
@@ -49,10 +50,14 @@ func Run(ctx context.Context, client *userclient.Client, o Options) error {
 		previous = hub.Current.Config
 	}
 	values := hubValues(previous, o.Values, client.Config.Host, ca)
+	if err := checkImages(hub.Current, hubChart, values); err != nil {
+		return err
+	}
 	// Invalid values must not leave new CRDs with an old controller.
 	if err := hub.DryRun(ctx, hubChart, values); err != nil {
 		return err
 	}
+	o.Logf("Hub: %s, namespace %s. Agents connect to %s.", client.Config.Host, o.Namespace, text(values, registration.KeyAPIServerURL))
 	for _, warning := range warnings(hubChart, values) {
 		o.Logf("Warning: %s", warning)
 	}
@@ -67,6 +72,10 @@ func Run(ctx context.Context, client *userclient.Client, o Options) error {
 	}
 	if err := hub.Wait(ctx, o.Timeout, o.Logf); err != nil {
 		return fmt.Errorf("%w: see `kubectl -n %s describe pods`, then run this command again", err, o.Namespace)
+	}
+	if text(values, "controller.replicas") == "0" {
+		o.Logf("controller.replicas is 0, so no pod runs. Start `fleet controller` and `fleet gitjob` yourself.")
+		return nil
 	}
 	o.Logf("The hub is ready. Add a cluster with `fleet cluster add CONTEXT`.")
 	return nil
@@ -93,7 +102,7 @@ func checkDowngrade(current *release.Release, c *chart.Chart) error {
 	want, wantErr := utilversion.ParseSemantic(c.Metadata.Version)
 	if haveErr == nil && wantErr == nil && want.LessThan(have) {
 		return fmt.Errorf("release %s has chart version %s, but this CLI has %s: use a newer CLI, "+
-			"or pass --allow-downgrade to downgrade or to switch from upstream Fleet", current.Name, have, want)
+			"or pass --allow-downgrade; to switch from upstream Fleet, run `fleet migrate check` first", current.Name, have, want)
 	}
 	return nil
 }

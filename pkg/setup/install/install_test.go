@@ -49,3 +49,14 @@ func TestDowngradeIsRefused(t *testing.T) {
 	assert.NoError(t, checkDowngrade(installed, at("1.11.0-rc.1")))
 	assert.NoError(t, checkDowngrade(nil, at("0.0.0")))
 }
+
+func TestUpgradeDoesNotFallBackToUpstreamImages(t *testing.T) {
+	const own, upstream = "image: {repository: team/fleet}", "image: {repository: rancher/fleet}"
+	with := func(defaults string) *chart.Chart { return &chart.Chart{Values: parse(t, defaults)} }
+	packaged := &release.Release{Chart: with(own)}
+	assert.ErrorContains(t, checkImages(packaged, with(upstream), nil), "--registry")
+	assert.ErrorContains(t, checkImages(&release.Release{Chart: with(upstream), Config: parse(t, own)}, with(upstream), nil), "--registry", "--reset-values")
+	assert.NoError(t, checkImages(packaged, with(upstream), parse(t, upstream)))
+	assert.NoError(t, checkImages(packaged, with("image: {repository: other/fleet}"), nil))
+	assert.NoError(t, checkImages(&release.Release{Chart: with(upstream)}, with(upstream), nil))
+}

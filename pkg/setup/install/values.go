@@ -6,6 +6,7 @@ import (
 
 	"helm.sh/helm/v3/pkg/chart"
 	"helm.sh/helm/v3/pkg/chartutil"
+	"helm.sh/helm/v3/pkg/release"
 
 	"github.com/rancher/fleet/charts"
 	"github.com/rancher/fleet/pkg/kube/userclient"
@@ -32,6 +33,23 @@ func hubValues(previous, given chartutil.Values, server string, ca []byte) chart
 	return userfile.MergeValues(values, defaults)
 }
 
+// checkImages stops a CLI that was built without a registry from replacing a working hub's images with upstream Fleet's.
+func checkImages(current *release.Release, c *chart.Chart, values chartutil.Values) error {
+	if current == nil || current.Chart == nil {
+		return nil
+	}
+	installed := userfile.MergeValues(current.Chart.Values, current.Config)
+	for _, path := range []string{"image.repository", "agentImage.repository"} {
+		have, want := text(installed, path), text(c.Values, path)
+		if text(values, path) == "" && isUpstreamImage(want) && have != "" && !isUpstreamImage(have) {
+			return fmt.Errorf("release %s uses the image %s, but this CLI defaults to %s, upstream Fleet's image name: pass --registry", current.Name, have, want)
+		}
+	}
+	return nil
+}
+
+func isUpstreamImage(name string) bool { return strings.HasPrefix(name, charts.UpstreamRegistry+"/") }
+
 // warnings lists the settings that are valid but probably not intended.
 func warnings(c *chart.Chart, given chartutil.Values) []string {
 	var found []string
@@ -43,7 +61,7 @@ func warnings(c *chart.Chart, given chartutil.Values) []string {
 		found = append(found, "apiServerCA is empty; unless the hub has a publicly trusted certificate, set --api-server-ca-file.")
 	}
 	for _, image := range []string{"image", "agentImage"} {
-		if name := text(values, image+".repository"); strings.HasPrefix(name, charts.UpstreamRegistry+"/") {
+		if name := text(values, image+".repository"); isUpstreamImage(name) {
 			found = append(found, fmt.Sprintf("%s is upstream Fleet's image name; set --registry, or load your build onto every node.", name))
 		}
 		if tag := text(values, image+".tag"); tag != c.AppVersion() {

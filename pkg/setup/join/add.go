@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/explain"
 	"github.com/rancher/fleet/pkg/kube/userclient"
 	"github.com/rancher/fleet/pkg/preflight"
 	"github.com/rancher/fleet/pkg/registration"
@@ -62,7 +63,7 @@ func Add(ctx context.Context, t Target, o AddOptions) error {
 	if err := op.wait(ctx, func(ctx context.Context) (string, error) { return op.progress(ctx, o) }); err != nil {
 		return fmt.Errorf("%w: see `fleet cluster explain %s` and the agent's log, then run this command again", err, op.key())
 	}
-	if o.AgentInitiated {
+	if o.AgentInitiated || op.agent.token == op.Workspace+"/"+op.tokenName() { // or left by an attempt with --agent-initiated
 		if err := op.deleteToken(ctx); err != nil {
 			return err
 		}
@@ -86,9 +87,9 @@ func (op *operation) checkAdd(o AddOptions) error {
 	case recordedUID(c) == "" && op.agent.cluster == "":
 		return fmt.Errorf("cluster %s already exists and may be a different cluster: choose another --name, or remove it first", op.key())
 	case o.AgentInitiated && c.Spec.KubeConfigSecret != "":
-		return fmt.Errorf("cluster %s was added with a kubeconfig: omit --agent-initiated, or remove it first", op.key())
+		return fmt.Errorf("cluster %s was added with a kubeconfig: omit --agent-initiated, or run `fleet cluster remove %[1]s` first", op.key())
 	case !o.AgentInitiated && c.Spec.KubeConfigSecret == "":
-		return fmt.Errorf("cluster %s was added with a token: pass --agent-initiated, or remove it first", op.key())
+		return fmt.Errorf("cluster %s was added with a token: pass --agent-initiated, or run `fleet cluster remove %[1]s` first", op.key())
 	}
 	return nil
 }
@@ -148,13 +149,13 @@ func (op *operation) progress(ctx context.Context, o AddOptions) (string, error)
 		return "", err
 	}
 	if cluster == nil {
-		return "Waiting for the agent to contact the hub" + op.podProblem(ctx), nil
+		return "Waiting for the agent to contact the hub" + op.agentProblem(ctx), nil
 	}
 	if err := op.label(ctx, cluster, o); err != nil {
 		return "", err
 	}
 	if state, reason := registration.StateOf(cluster); state != registration.StateConnected {
-		return state + ": " + reason + op.podProblem(ctx), nil
+		return explain.DisplayName(state) + ": " + reason + op.agentProblem(ctx), nil
 	}
 	// The hub notices a deleted agent only after several missed heartbeats.
 	if found, err := readAgent(ctx, op.downstream, op.agentNamespace()); err != nil || !found.deployed || found.cluster == "" {

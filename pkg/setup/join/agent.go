@@ -77,19 +77,3 @@ func (a agent) otherOwner(t Target, hubURLs []string) string {
 	}
 	return "an unknown Cluster"
 }
-
-// podProblem reports why an agent's container is not running, which the hub cannot see.
-func (op *operation) podProblem(ctx context.Context) string {
-	pods, err := op.downstream.CoreV1().Pods(op.agentNamespace()).List(ctx, metav1.ListOptions{LabelSelector: names.AgentPodLabelKey + "=" + names.AgentPodLabelValue})
-	if err != nil {
-		return ""
-	}
-	for _, pod := range pods.Items {
-		for _, container := range pod.Status.ContainerStatuses {
-			if waiting := container.State.Waiting; waiting != nil {
-				return "; pod " + pod.Name + " with image " + container.Image + ": " + waiting.Reason
-			}
-		}
-	}
-	return ""
-}

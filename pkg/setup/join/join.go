@@ -78,7 +78,7 @@ func (t Target) wait(ctx context.Context, pending func(context.Context) (string,
 func observeHub(ctx context.Context, t Target) (*operation, error) {
 	stored, err := t.Hub.CoreV1().ConfigMaps(t.SystemNamespace).Get(ctx, names.ControllerConfigMap, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
-		return nil, fmt.Errorf("no hub is installed in namespace %s of %s: select the hub with --context, or run `fleet install`", t.SystemNamespace, t.Hub.Config.Host)
+		return nil, t.noHub()
 	}
 	if err != nil {
 		return nil, fmt.Errorf("reading the hub's configuration: %w", err)
@@ -89,6 +89,16 @@ func observeHub(ctx context.Context, t Target) (*operation, error) {
 	}
 	op.cluster, err = userclient.Get[fleet.Cluster](ctx, t.clusters(), t.Name)
 	return op, err
+}
+
+// noHub does not suggest installing one in the downstream cluster, which cloud CLIs make the current context.
+func (t Target) noHub() error {
+	if t.Context != "" {
+		if downstream, err := t.Connect(t.Context); err == nil && downstream.Config.Host == t.Hub.Config.Host {
+			return fmt.Errorf("context %s is selected as both the hub and the downstream cluster: name the hub's context with --context", t.Context)
+		}
+	}
+	return fmt.Errorf("no hub is installed in namespace %s of %s: select the hub with --context or --system-namespace, or run `fleet install`", t.SystemNamespace, t.Hub.Config.Host)
 }
 
 // observeDownstream connects to the context and verifies that the cluster and its agent are the Target's.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/rancher/fleet/charts"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/explain"
 	"github.com/rancher/fleet/pkg/helmdeployer/helmclient"
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/kube/agentobjects"
@@ -98,7 +99,7 @@ func (op *operation) deleteCluster(ctx context.Context) error {
 			return "", fmt.Errorf("cluster %s was recreated; delete the token or the object that creates it", op.key())
 		}
 		state, reason := registration.StateOf(cluster)
-		return state + ": " + reason, nil
+		return explain.DisplayName(state) + ": " + reason, nil
 	})
 	if err != nil {
 		return err
