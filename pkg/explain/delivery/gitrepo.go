@@ -3,7 +3,6 @@ package delivery
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 
 	"github.com/rancher/wrangler/v3/pkg/genericcondition"
 	corev1 "k8s.io/api/core/v1"
@@ -11,6 +10,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/safetext"
 )
 
 // GitRepoRow is one line of `fleet gitrepo list`.
@@ -37,9 +37,7 @@ type GitRepoExplanation struct {
 	Unknown []string `json:"unknown,omitempty"`
 }
 
-var urlCredentials = regexp.MustCompile(`://[^/\s]*@`)
-
-func redact(text string) string { return urlCredentials.ReplaceAllString(text, "://") }
+func redact(text string) string { return safetext.ReplaceURLCredentials(text, "") }
 
 // GitRepoRowOf summarizes a GitRepo.
 func GitRepoRowOf(repo *fleet.GitRepo) GitRepoRow {

@@ -5,6 +5,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/rancher/fleet/pkg/safetext"
 )
 
 const redacted = "(redacted)"
@@ -15,8 +17,6 @@ var (
 	// copyAnnotation matches the annotations in which tools store a copy of the whole object.
 	copyAnnotation = regexp.MustCompile(`(last-applied[\w-]*|/applied|/original)$`)
 
-	// urlCredentials also matches a password with an unescaped slash, but not the port in HOST:5000/chart@sha256:DIGEST.
-	urlCredentials = regexp.MustCompile(`(://)(?:[^/\s":]*:\d*[^\d/\s"][^\s"]*|[^/\s"]+)@`)
 	// urlQuery also matches the addresses without a scheme that helm.chart accepts, such as git@HOST:REPO?sshkey=KEY.
 	urlQuery = regexp.MustCompile(`(://[^\s"?]+\?|[^\s"?]\?[\w.-]+=)[^\s"]+`)
 	// Status messages repeat the patch of a modified resource.
@@ -78,7 +78,7 @@ func keysOnly(value any) any {
 }
 
 func redactText(text string) string {
-	text = urlCredentials.ReplaceAllString(text, "${1}"+redacted+"@")
+	text = safetext.ReplaceURLCredentials(text, redacted+"@")
 	text = urlQuery.ReplaceAllString(text, "${1}"+redacted)
 	return patchInMessage.ReplaceAllString(text, "${1}"+redacted)
 }
