@@ -53,7 +53,8 @@ func (v *view) nextWithoutCluster(e Explanation) string {
 	if v.Token.Value != nil {
 		name = v.Token.Value.Name
 	}
-	return fmt.Sprintf("Install the agent's chart on the cluster with the values of the token: `fleet token values %s -n %s`.", name, v.Workspace)
+	return fmt.Sprintf("Install the agent's chart on the cluster with the values of the token: `fleet token values %s -n %s`. "+
+		"If it is installed, it has not reached the hub: check the agent's pod, Events and log there.", name, v.Workspace)
 }
 
 // nextOfRequest says what ends it that a request is not granted.

@@ -67,7 +67,7 @@ func (v *view) tokenStep() Step {
 	case v.Token.Unknown != "":
 		step.State, step.Detail = Unknown, v.Token.Unknown
 	case token == nil && v.tokenOver():
-		step.State, step.Detail = Done, name+" has expired and is no longer needed"
+		step.State, step.Detail = Done, name+" was deleted and is no longer needed"
 	case token == nil && v.byHub():
 		step.State, step.Detail = Ahead, "the hub creates "+name+" when it imports the cluster"
 	case token == nil:

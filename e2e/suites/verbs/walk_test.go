@@ -199,5 +199,5 @@ func tokenEnds(t *testing.T, b *bed) {
 	t.Helper()
 	assert.Contains(t, b.succeeds(t, "token", "delete", "edge"), "Deleted token verbs/edge.")
 	e := connectedBy(t, b, "agent-two-pod")
-	assert.Contains(t, e.Steps[1].Detail, "has expired and is no longer needed")
+	assert.Contains(t, e.Steps[1].Detail, "was deleted and is no longer needed")
 }

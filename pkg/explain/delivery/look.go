@@ -9,7 +9,9 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/deployment"
+	"github.com/rancher/fleet/pkg/shard"
 	"github.com/rancher/fleet/pkg/target"
 )
 
@@ -57,6 +59,10 @@ func At(facts Facts) Look {
 	}
 	if l.Content.Problem != "" {
 		l.Problem = errors.New(l.Content.Problem)
+	}
+	// Only the hub knows which shards exist.
+	if ready := conditions.GetCondition(facts.Bundle.Status.Conditions, fleet.BundleConditionReady); ready != nil && ready.Reason == shard.ReasonUnknown {
+		l.Problem = errors.New(ready.Message)
 	}
 	l.verdict = target.Unwanted(facts.Facts, l.Targets, l.Refusals, facts.own(), facts.Outside)
 	l.Refusals = slices.DeleteFunc(l.Refusals, l.unrelated)

@@ -21,7 +21,7 @@ steps:
   since: "2026-03-01T12:00:01Z"
   state: done
   step: place on the hub
-- detail: edge has expired and is no longer needed
+- detail: edge was deleted and is no longer needed
   state: done
   step: registration token
 - detail: installed by its chart, version v1.2.3

@@ -27,7 +27,7 @@ steps:
   since: "2026-03-01T12:00:01Z"
   state: done
   step: place on the hub
-- detail: import-token-edge-1 has expired and is no longer needed
+- detail: import-token-edge-1 was deleted and is no longer needed
   state: done
   step: registration token
 - detail: deployed by the hub, namespace cattle-fleet-system

@@ -25,7 +25,7 @@ steps:
   since: "2026-03-02T08:00:00Z"
   state: waits
   step: place on the hub
-- detail: import-token-edge-1 has expired and is no longer needed
+- detail: import-token-edge-1 was deleted and is no longer needed
   state: done
   step: registration token
 - detail: deployed by the hub, namespace cattle-fleet-system

@@ -3,7 +3,8 @@ expiries: []
 joinedBy: agent
 name: edge-1
 next: 'Install the agent''s chart on the cluster with the values of the token: `fleet
-  token values edge -n fleet-default`.'
+  token values edge -n fleet-default`. If it is installed, it has not reached the
+  hub: check the agent''s pod, Events and log there.'
 requests: []
 state: Requested
 steps:
