@@ -7,6 +7,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/kube/kubetest"
 )
 
 func TestSetupAndSupportCommandsRejectBadFlags(t *testing.T) {
@@ -59,4 +62,10 @@ func TestSupportCommandsWarnWithoutAController(t *testing.T) {
 		_, _, message := typed(strings.Fields(line)...)
 		assert.Contains(t, message, "fleet-controller is not running", line)
 	}
+}
+
+func TestGitRepoListHidesThePasswordOfAnInvalidURL(t *testing.T) {
+	newTestHub(t, "", kubetest.HubKinds()...).Put(fleet.NewGitRepo("ws", "shop", fleet.GitRepo{Spec: fleet.GitRepoSpec{Repo: "https://user:pass/word@host/shop"}}))
+	_, out, _ := typed("gitrepo", "list", "-o", "yaml")
+	assert.Contains(t, out, "repo: https://host/shop")
 }

@@ -79,7 +79,7 @@ func readOne[T any](ctx context.Context, h *hub, what kind, o object) (*T, error
 }
 
 // errNoHub is said of a cluster that does not serve the group.
-var errNoHub = errors.New("this cluster is not a hub: the fleet.cattle.io CRDs are missing; install the charts fleet-crd and fleet, or choose another --context")
+var errNoHub = errors.New("this cluster is not a hub: the fleet.cattle.io CRDs are missing; choose another --context, or run `fleet install`")
 
 // notServed tells a kind that is not served from an object that does not exist: of the first the API server knows not even
 // the path.

@@ -27,6 +27,7 @@ func connectUser(c *cli.Context) (*userclient.Client, error) {
 	client, err := hubUserClient(c)
 	if err == nil {
 		warnIfNoController(c)
+		(&hub{clients: client}).noteMissing(c, c.String(flagNamespace))
 	}
 	return client, err
 }

@@ -64,6 +64,7 @@ func (e *env) addAgain(t *testing.T) {
 	e.fails(t, "fleet cluster add edge-2", "available: edge-1, hub")
 	e.fails(t, "fleet cluster remove edge-1 --downstream-context hub", "a different cluster")
 	e.fails(t, "fleet cluster remove typo --downstream-context edge-1", "Nothing was removed")
+	assert.Contains(t, e.run(t, "fleet cluster remove edge-1 -n fleet-local"), "Workspace fleet-default has a Cluster with this name")
 	e.fails(t, "fleet cluster remove fleet-local/local", "bootstrap.enabled=false")
 	assert.Equal(t, before, secret(t, e.Hub, workspace, "edge-1-kubeconfig"))
 
@@ -95,7 +96,12 @@ func (e *env) failedAdd(t *testing.T) {
 
 func (e *env) agentInitiated(t *testing.T) {
 	const add = "fleet cluster add edge-1 --agent-initiated --name store -l env=test"
-	e.fails(t, add+" --timeout 4s --set image.tag="+node.Unpullable, "timed out")
+	// An attempt in one mode leaves nothing behind for the other.
+	stuck := add + " --set image.tag=" + node.Unpullable + " &>log & until grep -qs 'with image .*" + node.Unpullable + "' log; do sleep 0.1; done; kill $!; wait; cat log; rm log"
+	assert.Contains(t, e.run(t, stuck), "interrupted: see `fleet cluster explain")
+	assert.Contains(t, e.run(t, "fleet cluster add edge-1 --name store"), "Deleted ClusterRegistrationToken cluster-add-store.\nWaiting for the agent's pods to stop")
+	e.run(t, "fleet cluster remove store --hub-only")
+	assert.Contains(t, e.run(t, stuck), "Deleted ServiceAccount fleet-hub")
 	e.run(t, add)
 	cluster := e.cluster(t, "store")
 	assert.True(t, stage.Connected(cluster))

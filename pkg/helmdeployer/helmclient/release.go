@@ -135,7 +135,11 @@ func (r *Release) Wait(ctx context.Context, timeout time.Duration, logf userclie
 	return r.wrap(userclient.Wait(ctx, timeout, logf, func(ctx context.Context) (string, error) {
 		for ; len(objects) > 0; objects = objects[1:] {
 			if ready, err := checker.IsReady(ctx, objects[0]); err != nil || !ready {
-				return "Waiting for " + objects[0].Mapping.GroupVersionKind.Kind + " " + objects[0].Name, err
+				kind, problem := objects[0].Mapping.GroupVersionKind.Kind, ""
+				if kind == "Deployment" {
+					problem = r.client.DeploymentProblem(ctx, objects[0].Namespace, objects[0].Name)
+				}
+				return "Waiting for " + kind + " " + objects[0].Name + problem, err
 			}
 		}
 		return "", nil

@@ -106,7 +106,7 @@ func Wait(ctx context.Context, timeout time.Duration, logf Logf, pending func(co
 	last := "Waiting for the API server"
 	err := wait.PollUntilContextTimeout(ctx, 250*time.Millisecond, timeout, true, func(ctx context.Context) (bool, error) {
 		status, err := pending(ctx)
-		if temporary(err) {
+		if temporary(err) || status != "" && ctx.Err() != nil { // a status may lack what could not be read in time
 			return false, nil
 		}
 		if err == nil && status != "" && status != last {
@@ -115,8 +115,11 @@ func Wait(ctx context.Context, timeout time.Duration, logf Logf, pending func(co
 		}
 		return status == "", err
 	})
-	if errors.Is(err, context.DeadlineExceeded) {
+	switch {
+	case errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("timed out after %s (%s)", timeout, last)
+	case errors.Is(err, context.Canceled):
+		return errors.New("interrupted")
 	}
 	return err
 }

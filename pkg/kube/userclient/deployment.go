@@ -1,4 +1,4 @@
-package join
+package userclient
 
 import (
 	"cmp"
@@ -8,29 +8,27 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
-	"github.com/rancher/fleet/pkg/names"
 )
 
-// agentProblem reports why the agent is not registering, which the hub cannot see. What cannot be read is left out.
-func (op *operation) agentProblem(ctx context.Context) string {
-	ns, core := op.agentNamespace(), op.downstream.CoreV1()
-	deployment, err := op.downstream.AppsV1().Deployments(ns).Get(ctx, names.AgentDeployment, metav1.GetOptions{})
+// DeploymentProblem returns why a Deployment is not working, as a clause to append to a progress line. It is empty if
+// there is no visible cause.
+func (c *Client) DeploymentProblem(ctx context.Context, namespace, name string) string {
+	deployment, err := c.AppsV1().Deployments(namespace).Get(ctx, name, metav1.GetOptions{})
 	if err != nil {
 		return ""
 	}
-	pods, err := core.Pods(ns).List(ctx, metav1.ListOptions{LabelSelector: names.AgentPodLabelKey + "=" + names.AgentPodLabelValue})
+	pods, err := c.CoreV1().Pods(namespace).List(ctx, metav1.ListOptions{LabelSelector: metav1.FormatLabelSelector(deployment.Spec.Selector)})
 	if err != nil {
 		return ""
 	}
-	events, err := core.Events(ns).List(ctx, metav1.ListOptions{FieldSelector: "involvedObject.uid=" + string(deployment.UID)})
+	events, err := c.CoreV1().Events(namespace).List(ctx, metav1.ListOptions{FieldSelector: "involvedObject.uid=" + string(deployment.UID)})
 	if err != nil {
 		events = &corev1.EventList{}
 	}
 	return diagnose(deployment, pods.Items, events.Items)
 }
 
-// diagnose returns a clause to append to a progress line. The events are the Deployment's, where the agent records its own.
+// diagnose takes the Deployment's Events, which is where an agent reports that it cannot reach the hub.
 func diagnose(deployment *appsv1.Deployment, pods []corev1.Pod, events []corev1.Event) string {
 	for _, condition := range deployment.Status.Conditions {
 		if condition.Type == appsv1.DeploymentReplicaFailure && condition.Status == corev1.ConditionTrue {
@@ -59,5 +57,5 @@ func diagnose(deployment *appsv1.Deployment, pods []corev1.Pod, events []corev1.
 	if latest.Type != corev1.EventTypeWarning {
 		return ""
 	}
-	return "; the agent reports " + latest.Reason + ": " + latest.Message
+	return "; it reports " + latest.Reason + ": " + latest.Message
 }

@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/explain"
 	"github.com/rancher/fleet/pkg/kube/userclient"
 	"github.com/rancher/fleet/pkg/preflight"
@@ -63,7 +64,7 @@ func Add(ctx context.Context, t Target, o AddOptions) error {
 	if err := op.wait(ctx, func(ctx context.Context) (string, error) { return op.progress(ctx, o) }); err != nil {
 		return fmt.Errorf("%w: see `fleet cluster explain %s` and the agent's log, then run this command again", err, op.key())
 	}
-	if o.AgentInitiated || op.agent.token == op.Workspace+"/"+op.tokenName() { // or left by an attempt with --agent-initiated
+	if o.AgentInitiated {
 		if err := op.deleteToken(ctx); err != nil {
 			return err
 		}
@@ -155,6 +156,9 @@ func (op *operation) progress(ctx context.Context, o AddOptions) (string, error)
 		return "", err
 	}
 	if state, reason := registration.StateOf(cluster); state != registration.StateConnected {
+		if imported := conditions.GetCondition(cluster.Status.Conditions, fleet.ClusterConditionImported); imported != nil && imported.Reason == "Unreachable" {
+			reason += ". Correct the address with --server, or run `fleet cluster remove " + op.key() + "` and use --agent-initiated"
+		}
 		return explain.DisplayName(state) + ": " + reason + op.agentProblem(ctx), nil
 	}
 	// The hub notices a deleted agent only after several missed heartbeats.

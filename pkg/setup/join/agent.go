@@ -77,3 +77,8 @@ func (a agent) otherOwner(t Target, hubURLs []string) string {
 	}
 	return "an unknown Cluster"
 }
+
+// agentProblem reports why the agent is not registering, which the hub cannot see.
+func (op *operation) agentProblem(ctx context.Context) string {
+	return op.downstream.DeploymentProblem(ctx, op.agentNamespace(), names.AgentDeployment)
+}

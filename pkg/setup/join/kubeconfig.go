@@ -45,6 +45,15 @@ func (op *operation) addByKubeconfig(ctx context.Context, o AddOptions) error {
 		o.Server = cmp.Or(o.Server, storedServer(stored))
 		return op.storeKubeconfig(ctx, o)
 	}
+	if op.agent.token == op.Workspace+"/"+op.tokenName() {
+		// An attempt with --agent-initiated left a token and a Helm release.
+		if err := op.deleteToken(ctx); err != nil {
+			return err
+		}
+		if err := op.uninstallAgent(ctx); err != nil {
+			return err
+		}
+	}
 	if err := op.storeKubeconfig(ctx, o); err != nil {
 		// Leave no unused administrator credential behind.
 		return errors.Join(err, op.deleteHubAccount(context.WithoutCancel(ctx)))

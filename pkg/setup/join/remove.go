@@ -80,10 +80,19 @@ func (op *operation) removeFromHub(ctx context.Context) error {
 	}
 	if op.cluster == nil {
 		op.Logf("Cluster %s does not exist.", op.key())
+		op.noteOtherWorkspaces(ctx)
 	} else if err := op.deleteCluster(ctx); err != nil {
 		return err
 	}
 	return op.deleteOwned(ctx, op.Hub.Dynamic.Resource(secrets).Namespace(op.Workspace), op.kubeconfigSecret())
+}
+
+// noteOtherWorkspaces helps a user who forgot -n, and may list all workspaces.
+func (op *operation) noteOtherWorkspaces(ctx context.Context) {
+	list, err := op.Hub.Fleet(fleet.ClusterResourceName, metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "metadata.name=" + op.Name})
+	if err == nil && len(list.Items) > 0 {
+		op.Logf("Workspace %s has a Cluster with this name, which was not removed.", list.Items[0].GetNamespace())
+	}
 }
 
 func (op *operation) deleteCluster(ctx context.Context) error {

@@ -52,6 +52,10 @@ func (op *operation) addByToken(ctx context.Context, o AddOptions) error {
 			return err
 		}
 	}
+	// An earlier attempt may have created the hub's administrator credential, which is now unused.
+	if err := op.deleteHubAccount(ctx); err != nil {
+		return err
+	}
 	bootstrap, err := op.newToken(ctx)
 	if err == nil {
 		values := userfile.MergeValues(agentValues(op.config, o.Labels), bootstrap)
