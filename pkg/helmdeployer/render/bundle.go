@@ -55,6 +55,8 @@ const (
 	overlayDir = "overlays/"
 	// fetchedDir holds charts that were fetched when the bundle was made.
 	fetchedDir = ".chart/"
+	// basesDir holds the kustomize bases that were copied from outside the bundle's folder.
+	basesDir = ".bases/"
 )
 
 // NeedsFetch says whether the chart of a bundle has to be fetched: its options name one by repository or URL, and it does

@@ -93,10 +93,10 @@ func (b *Bundle) readManifest(budget *userfile.Budget, file content.File) error 
 	return nil
 }
 
-// nestedFolders returns the folders that are deployed separately (overlays, packed charts and other bundles), and the
+// nestedFolders returns the folders that are deployed separately (overlays, packed charts, bases and other bundles), and the
 // remaining folders that contain a chart.
 func nestedFolders(files []content.File) (separate, charts []string) {
-	separate = []string{overlayDir, fetchedDir}
+	separate = []string{overlayDir, fetchedDir, basesDir}
 	var candidates []string
 	for _, file := range files {
 		switch folder, name := path.Split(file.Name); {
