@@ -99,20 +99,19 @@ func (a *Applier) Apply(ctx context.Context, owner Owner, objs ...runtime.Object
 		return a.wrap(owner, err)
 	}
 	now := state{wanted: want, live: live.digest()}
-	if a.gate.unchanged(id, now) {
+	if a.gate.unchanged(id, now, func() bool { return a.matches(owner, wanted, live) }) {
 		return nil
 	}
 	if err := a.run(ctx, owner, objs); err != nil {
 		a.gate.forget(id)
 		return a.wrap(owner, err)
 	}
-	if live.sameNames(wanted) {
-		a.gate.remember(id, now)
-	} else {
+	if !live.sameNames(wanted) {
 		// Something was created or deleted. If that is undone before the cache has seen it, the cache looks again as it
 		// does now; to remember this state would hide that.
-		a.gate.forget(id)
+		now.live = digest{}
 	}
+	a.gate.remember(id, now)
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
@@ -34,15 +35,25 @@ type gate struct {
 	applied, skipped uint64
 }
 
-func (g *gate) unchanged(id string, now state) bool {
+// unchanged reports whether the engine has nothing to do. matches is consulted if the same objects were applied last, but
+// the live ones have other versions, as after their creation or a status update.
+func (g *gate) unchanged(id string, now state, matches func() bool) bool {
+	g.lock.Lock()
+	then, known := g.good[id]
+	g.lock.Unlock()
+	same := known && then.wanted == now.wanted && (then.live == now.live || matches())
+
 	g.lock.Lock()
 	defer g.lock.Unlock()
-	if then, ok := g.good[id]; ok && then == now {
-		g.skipped++
-		return true
+	if !same {
+		g.applied++
+		return false
 	}
-	g.applied++
-	return false
+	g.skipped++
+	if g.good[id] == then {
+		g.good[id] = now
+	}
+	return true
 }
 
 func (g *gate) remember(id string, now state) {
@@ -96,8 +107,8 @@ func (w wanted) digest(owner Owner) (digest, error) {
 	return digest(sum.Sum(nil)), nil
 }
 
-// live are the objects that the cache shows, each with what changes whenever the object does.
-type live map[objectKey]string
+// live are the objects that the cache shows.
+type live map[objectKey]metav1.Object
 
 // look asks the caches what the set holds.
 func (a *Applier) look(id string) (live, error) {
@@ -112,7 +123,7 @@ func (a *Applier) look(id string) (live, error) {
 			if err != nil {
 				return nil, fmt.Errorf("cache of %s: %w", kind.Kind, err)
 			}
-			found[keyOf(kind, object)] = string(object.GetUID()) + " " + object.GetResourceVersion()
+			found[keyOf(kind, object)] = object
 		}
 	}
 	return found, nil
@@ -131,7 +142,7 @@ func (l live) holds(kind schema.GroupVersionKind) bool {
 func (l live) digest() digest {
 	sum := sha256.New()
 	for _, key := range sorted(l) {
-		_, _ = io.WriteString(sum, key.kind.String()+" "+key.String()+" "+l[key]+"\n")
+		_, _ = io.WriteString(sum, key.kind.String()+" "+key.String()+" "+string(l[key].GetUID())+" "+l[key].GetResourceVersion()+"\n")
 	}
 	return digest(sum.Sum(nil))
 }

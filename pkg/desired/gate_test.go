@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rancher/wrangler/v3/pkg/apply"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -42,6 +43,49 @@ func TestTheOrderOfTheObjectsIsNoChange(t *testing.T) {
 
 	appliedNow, _ := a.Stats()
 	assert.Equal(t, applied, appliedNow)
+}
+
+func TestOnlyRelevantChangesToCreatedObjectsRunTheEngine(t *testing.T) {
+	var a *Applier
+	w := newWorld(t, func(hub *clientfactory.Hub) {
+		a = New(hub.Apply, Set{ID: "with", Kinds: grantKinds(hub), OwnerReferences: true})
+	})
+	set := func(value any, path ...string) func(*unstructured.Unstructured) {
+		return func(u *unstructured.Unstructured) {
+			require.NoError(t, unstructured.SetNestedField(u.Object, value, path...))
+		}
+	}
+	subject := func(name string) any {
+		return map[string]any{"kind": "ServiceAccount", "namespace": "ws", "name": name}
+	}
+	for name, test := range map[string]struct {
+		edit func(*unstructured.Unstructured)
+		runs uint64
+	}{
+		"nothing":            {func(*unstructured.Unstructured) {}, 0},
+		"foreign-label":      {set("x", "metadata", "labels", "team"), 0},
+		"extra-subject":      {set([]any{subject("sa"), subject("intruder")}, "subjects"), 1},
+		"own-annotation":     {set("x", "metadata", "annotations", "purpose"), 1},
+		"set-annotation":     {set("x", "metadata", "annotations", apply.LabelName), 1},
+		"no-owner-reference": {func(u *unstructured.Unstructured) { u.SetOwnerReferences(nil) }, 1},
+	} {
+		owner, want := cluster("ws", name), binding("ws", name, "r")
+		want.Annotations = map[string]string{"purpose": "test"}
+		require.NoError(t, a.Apply(w.ctx(), owner, want), name)
+		edited := w.server.Object("RoleBinding", "ws", name)
+		test.edit(edited)
+		w.server.Put(edited)
+		require.Eventually(t, func() bool {
+			cached, err := w.hub.RBAC.RoleBinding().Cache().Get("ws", name)
+			return err == nil && cached.ResourceVersion == w.server.Object("RoleBinding", "ws", name).GetResourceVersion()
+		}, deadlineFor, 5*time.Millisecond, name)
+		before, _ := a.Stats()
+
+		require.NoError(t, a.Apply(w.ctx(), owner, want), name)
+
+		after, _ := a.Stats()
+		assert.Equal(t, test.runs, after-before, name)
+	}
 }
 
 func TestDriftIsCorrectedBehindTheGate(t *testing.T) {
@@ -130,5 +174,5 @@ func TestTheGatesMemoryIsBoundedAndFreed(t *testing.T) {
 		small.remember(fmt.Sprint(i), state{})
 	}
 	assert.Len(t, small.good, 3)
-	assert.True(t, small.unchanged("9", state{}), "the newest is kept")
+	assert.True(t, small.unchanged("9", state{}, nil), "the newest is kept")
 }
