@@ -12,7 +12,9 @@ import (
 
 // BundleYAML is what Scheduling and Objects return as the documents of the agent bundle's one resource. The same options
 // give the same bytes.
-func BundleYAML(o Options) (string, error) {
+func BundleYAML(o Options) (string, error) { return cached(manifests, o, renderBundle) }
+
+func renderBundle(o Options) (string, error) {
 	scheduling, err := Scheduling(o)
 	if err != nil {
 		return "", err

@@ -25,6 +25,11 @@ type effective struct {
 // Generation is a digest of the effective options, the image and the redeploy generation. It stands in the pod template,
 // so that an agent can say which options it runs with, and the hub can tell whether they are the ones that it wants.
 func Generation(o Options) string {
+	digest, _ := cached(generations, o, func(o Options) (string, error) { return generationOf(o), nil })
+	return digest
+}
+
+func generationOf(o Options) string {
 	o = Normalize(o)
 	digest := sha256.New()
 	// Neither can fail: plain API structs always encode, and a hash takes every byte.

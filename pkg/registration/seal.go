@@ -10,6 +10,8 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+
+	"k8s.io/utils/lru"
 )
 
 const (
@@ -150,11 +152,18 @@ func decodePublicKey(publicKey string) ([]byte, error) {
 	if err != nil || len(raw) != keyLength || base64.StdEncoding.EncodeToString(raw) != publicKey {
 		return nil, errors.New("identity.publicKey is not the base64 of an X25519 public key")
 	}
+	if _, ok := checkedKeys.Get(publicKey); ok {
+		return raw, nil
+	}
 	if !contributes(raw) {
 		return nil, errors.New("identity.publicKey cannot be used for encryption; generate a key pair with crypto/hpke")
 	}
+	checkedKeys.Add(publicKey, nil)
 	return raw, nil
 }
+
+// checkedKeys are recent keys that passed contributes, which costs a key exchange and is needed in every reconcile.
+var checkedKeys = lru.New(4096)
 
 // contributes says whether a key exchange with a public key has a secret result. A few points make every result zero,
 // and the library refuses those only when it seals, after a token was minted.

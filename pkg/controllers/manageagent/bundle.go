@@ -69,7 +69,9 @@ func bundleFor(c *fleet.Cluster, options agentmanifest.Options) (*fleet.Bundle, 
 				Helm:             &fleet.HelmOptions{TakeOwnership: true},
 				Diff:             agentmanifest.BundleDiff(options),
 			},
-			Resources: []fleet.BundleResource{{Name: resourceName, Content: manifest}},
+			// The CRD's default. Without it, the stored Bundle would never equal the wanted one.
+			TargetCustomizationMode: fleet.TargetCustomizationModeFirstMatch,
+			Resources:               []fleet.BundleResource{{Name: resourceName, Content: manifest}},
 			Targets: []fleet.BundleTarget{{
 				ClusterName: c.Name,
 				ClusterSelector: &metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{{
