@@ -24,10 +24,12 @@ import (
 const (
 	pollFirst  = 20 * time.Millisecond
 	pollMax    = 2 * time.Second
-	lookEvery  = 3 * time.Second
 	retryFirst = 500 * time.Millisecond
 	retryMax   = time.Minute
 	beatRetry  = time.Second
+	// A permission that is missing during settling is retried after settlingRetry.
+	settling      = 10 * time.Second
+	settlingRetry = 200 * time.Millisecond
 )
 
 // userAgent tells the agents' requests from all others in the audit log.
@@ -38,6 +40,8 @@ type order struct {
 	registration.Bootstrap
 	claims     registration.Claims
 	kubeconfig []byte
+	// fixedPolling selects the schedule of a baseline's agent.
+	fixedPolling bool
 }
 
 func newOrder(b registration.Bootstrap) (order, error) {
@@ -99,10 +103,11 @@ func (a *agent) join(ctx context.Context) (session hub.Session, err error) {
 	}
 	defer client.Close()
 	a.outcome.Started = time.Now()
-	if err := a.send(ctx, client); err != nil {
+	sent, err := a.send(ctx, client)
+	if err != nil {
 		return hub.Session{}, err
 	}
-	granted, err := a.await(ctx, client)
+	granted, err := a.await(ctx, client, sent)
 	if err != nil {
 		return hub.Session{}, err
 	}
@@ -136,28 +141,29 @@ func (a *agent) request() *fleet.ClusterRegistration {
 	}
 }
 
-func (a *agent) send(ctx context.Context, client *hub.Client) error {
+// send returns when the successful call began.
+func (a *agent) send(ctx context.Context, client *hub.Client) (time.Time, error) {
 	backoff := pace.Backoff{First: retryFirst, Max: retryMax, Random: mathrand.Float64}
 	for {
 		a.outcome.Tries++
+		sent := time.Now()
 		err := client.CreateRequest(ctx, a.request())
 		switch hub.AnswerOf(err) {
 		case hub.OK, hub.Exists:
-			return nil
+			return sent, nil
 		case hub.Rejected:
-			return err // the same request would be refused again
+			return time.Time{}, err // the same request would be refused again
 		}
 		if waitErr := pace.Sleep(ctx, clock.RealClock{}, backoff.Next()); waitErr != nil {
-			return fmt.Errorf("request %s: %w; last: %w", a.outcome.Request, waitErr, err)
+			return time.Time{}, fmt.Errorf("request %s: %w; last: %w", a.outcome.Request, waitErr, err)
 		}
 	}
 }
 
 // await asks for the credential until it is there, and reads the request now and then.
-func (a *agent) await(ctx context.Context, client *hub.Client) (registration.Credential, error) {
-	poll := pace.Poll{First: pollFirst, Max: pollMax, Random: mathrand.Float64}
-	lookAt := time.Now().Add(lookEvery)
-	if err := pace.Sleep(ctx, clock.RealClock{}, poll.Next()); err != nil {
+func (a *agent) await(ctx context.Context, client *hub.Client, sent time.Time) (registration.Credential, error) {
+	polling := a.order.pollingOf(sent)
+	if err := pace.Sleep(ctx, clock.RealClock{}, polling.Pause(time.Now())); err != nil {
 		return registration.Credential{}, fmt.Errorf("credential for request %s: %w", a.outcome.Request, err)
 	}
 	for {
@@ -166,13 +172,15 @@ func (a *agent) await(ctx context.Context, client *hub.Client) (registration.Cre
 		if err == nil {
 			return registration.ParseCredential(secret.Data)
 		}
-		if now := time.Now(); !now.Before(lookAt) {
-			lookAt = now.Add(lookEvery)
-			if _, err := client.Request(ctx, a.order.ClusterNamespace, a.outcome.Request); hub.AnswerOf(err) == hub.Missing {
+		if polling.ReadRegistration(time.Now()) {
+			switch req, err := client.Request(ctx, a.order.ClusterNamespace, a.outcome.Request); hub.AnswerOf(err) {
+			case hub.OK:
+				polling.Observe(req)
+			case hub.Missing:
 				return registration.Credential{}, fmt.Errorf("request %s is gone from the hub", a.outcome.Request)
 			}
 		}
-		if waitErr := pace.Sleep(ctx, clock.RealClock{}, poll.Next()); waitErr != nil {
+		if waitErr := pace.Sleep(ctx, clock.RealClock{}, polling.Pause(time.Now())); waitErr != nil {
 			return registration.Credential{}, fmt.Errorf("credential for request %s: %w; last: %w", a.outcome.Request, waitErr, err)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	mathrand "math/rand/v2"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/clock"
@@ -47,12 +48,16 @@ func (a *agent) beat(ctx context.Context, session hub.Session) error {
 // insist tries again, as a real agent does, until ctx ends.
 func insist(ctx context.Context, do func() error) error {
 	backoff := pace.Backoff{First: beatRetry, Max: retryMax, Random: mathrand.Float64}
-	for {
+	for since := time.Now(); ; {
 		err := do()
 		if err == nil {
 			return nil
 		}
-		if waitErr := pace.Sleep(ctx, clock.RealClock{}, backoff.Next()); waitErr != nil {
+		pause := pace.Jitter(settlingRetry, mathrand.Float64)
+		if hub.AnswerOf(err) != hub.Forbidden || time.Since(since) >= settling {
+			pause = backoff.Next()
+		}
+		if waitErr := pace.Sleep(ctx, clock.RealClock{}, pause); waitErr != nil {
 			return fmt.Errorf("%w; last: %w", waitErr, err)
 		}
 	}

@@ -20,17 +20,17 @@ type wait struct {
 	*handshake
 	attempt attempt
 	since   time.Time
-	// lookAt is when the request itself is read next, held whether the hub has said that it will not grant it for now.
-	lookAt time.Time
-	held   bool
-	doubt  doubt
+	polling *Polling
+	// held is whether the hub has said that it will not grant the request for now.
+	held  bool
+	doubt doubt
 	// rejected means that the last read of the request found it rejected.
 	rejected bool
 }
 
-func (h *handshake) newWait(a attempt) *wait {
+func (h *handshake) newWait(a attempt, sent time.Time) *wait {
 	now := h.clock.Now()
-	return &wait{handshake: h, attempt: a, since: now, lookAt: now.Add(h.pace.LookEvery), doubt: doubt{confirm: h.pace.Confirm}}
+	return &wait{handshake: h, attempt: a, since: now, polling: NewPolling(h.pace, h.random, sent, now), doubt: doubt{confirm: h.pace.Confirm}}
 }
 
 // credential asks for the Secret until it is there: the first answer that is not 403 is the credential, since the hub
@@ -38,9 +38,8 @@ func (h *handshake) newWait(a attempt) *wait {
 func (w *wait) credential(ctx context.Context) (registration.Credential, error) {
 	namespace := w.order.SystemRegistrationNamespace
 	name := names.CredentialSecret(w.order.clientID, w.attempt.ClientRandom)
-	poll := pace.Poll{First: w.pace.PollFirst, Max: w.pace.PollMax, Random: w.random}
 	retry := w.backoff()
-	first := poll.Next() // nobody grants faster than that
+	first := w.polling.Pause(w.clock.Now()) // nobody grants faster than that
 	if !w.rejectedSince.IsZero() {
 		first = w.pace.LookEvery // the previous request was rejected, so this one probably is too
 	}
@@ -60,7 +59,7 @@ func (w *wait) credential(ctx context.Context) (registration.Credential, error) 
 		if w.doubt.settled(answer, w.clock.Now()) {
 			return registration.Credential{}, errTokenRefused
 		}
-		pause := poll.Next()
+		var pause time.Duration
 		switch answer {
 		case hub.Unreachable:
 			if ctx.Err() == nil {
@@ -77,6 +76,7 @@ func (w *wait) credential(ctx context.Context) (registration.Credential, error) 
 			if err := w.backOffWhileRejected(ctx); err != nil {
 				return registration.Credential{}, err
 			}
+			pause = w.polling.Pause(w.clock.Now())
 		}
 		if err := pace.Sleep(ctx, w.clock, pause); err != nil {
 			return registration.Credential{}, err
@@ -87,13 +87,13 @@ func (w *wait) credential(ctx context.Context) (registration.Credential, error) 
 // look reads the request now and then, tells what the hub says of it, and ends a wait that has no end.
 func (w *wait) look(ctx context.Context) error {
 	now := w.clock.Now()
-	if now.Before(w.lookAt) {
+	if !w.polling.ReadRegistration(now) {
 		return nil
 	}
-	w.lookAt = now.Add(w.pace.LookEvery)
 	req, err := w.hub.Request(ctx, w.order.ClusterNamespace, w.attempt.Request)
 	switch hub.AnswerOf(err) {
 	case hub.OK:
+		w.polling.Observe(req)
 		if err := w.tell(req); err != nil {
 			return err
 		}

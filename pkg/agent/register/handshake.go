@@ -152,10 +152,11 @@ func newAttempt(random io.Reader, orderDigest string) (attempt, error) {
 
 // attempt sends the request, waits for its credential and proves that it works.
 func (h *handshake) attempt(ctx context.Context, a attempt) (stored, error) {
-	if err := h.send(ctx, a); err != nil {
+	sent, err := h.send(ctx, a)
+	if err != nil {
 		return stored{}, err
 	}
-	w := h.newWait(a)
+	w := h.newWait(a, sent)
 	backoff := h.backoff()
 	for {
 		granted, err := w.credential(ctx)

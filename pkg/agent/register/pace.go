@@ -4,7 +4,7 @@ import "time"
 
 // Pace is every time that registration waits for. The zero value of a field means its default.
 type Pace struct {
-	// PollFirst and PollMax are the first and the longest pause between two looks for the credential.
+	// PollFirst and PollMax are the first and the longest pause between two looks for the credential; see Polling.
 	PollFirst, PollMax time.Duration
 	// LookEvery is how often the request itself is read meanwhile.
 	LookEvery time.Duration

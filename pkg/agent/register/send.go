@@ -10,11 +10,12 @@ import (
 	"github.com/rancher/fleet/pkg/registration"
 )
 
-// send creates the request. That it exists already is how a resumed handshake finds it.
-func (h *handshake) send(ctx context.Context, a attempt) error {
+// send creates the request. That it exists already is how a resumed handshake finds it. It returns when the
+// successful call began.
+func (h *handshake) send(ctx context.Context, a attempt) (time.Time, error) {
 	req := request(h.order, a, h.id, h.self)
 	if err := registration.ValidateRequest(req); err != nil {
-		return fmt.Errorf("invalid ClusterRegistration, check ConfigMap fleet-agent: %w", err)
+		return time.Time{}, fmt.Errorf("invalid ClusterRegistration, check ConfigMap fleet-agent: %w", err)
 	}
 	h.report.normal(topicHandshake, EventRegistering, a.Request, fmt.Sprintf(
 		"Registering with hub %s as ClusterRegistration %s/%s", h.order.APIServerURL, h.order.ClusterNamespace, a.Request))
@@ -22,11 +23,11 @@ func (h *handshake) send(ctx context.Context, a attempt) error {
 	doubt := doubt{confirm: h.pace.Confirm}
 	var forbiddenSince time.Time
 	for {
-		pause := backoff.Next()
+		pause, sent := backoff.Next(), h.clock.Now()
 		err := h.hub.CreateRequest(ctx, req)
 		answer := hub.AnswerOf(err)
 		if doubt.settled(answer, h.clock.Now()) || h.rejectedBefore && answer == hub.Unauthorized {
-			return errTokenRefused
+			return time.Time{}, errTokenRefused
 		}
 		if answer != hub.Forbidden || forbiddenSince.IsZero() {
 			forbiddenSince = h.clock.Now()
@@ -34,7 +35,7 @@ func (h *handshake) send(ctx context.Context, a attempt) error {
 		pause = max(pause, h.pauseAfter(forbiddenSince))
 		switch answer {
 		case hub.OK, hub.Exists:
-			return nil
+			return sent, nil
 		case hub.Unauthorized:
 			pause = h.pace.Confirm
 		case hub.Unreachable:
@@ -46,7 +47,7 @@ func (h *handshake) send(ctx context.Context, a attempt) error {
 				"cannot create clusterregistration on management cluster for cluster id '%s', trying again: %v", h.order.clientID, err))
 		}
 		if err := pace.Sleep(ctx, h.clock, pause); err != nil {
-			return err
+			return time.Time{}, err
 		}
 	}
 }
