@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
@@ -50,6 +49,9 @@ func (h *handler) apply(s *state, objs []runtime.Object) error {
 		return cmp.Or(h.forget(r), desired.Keep)
 	case wait:
 		left := shortWait - s.now.Sub(r.CreationTimestamp.Time)
+		if left <= 0 && s.reason == reasonWaitNamespace && s.now.Sub(r.CreationTimestamp.Time) < backlogWait && h.waiting() >= backlog {
+			left = shortWait
+		}
 		if left > 0 && left <= shortWait && !answered(r) { // a clock that is behind must not hide the wait
 			h.Registrations.EnqueueAfter(r.Namespace, r.Name, left)
 			return desired.Keep
@@ -84,6 +86,8 @@ func (h *handler) applyGrant(s *state, objs []runtime.Object) error {
 	err := h.applyAndMint(s, objs)
 	s.now = h.Clock.Now()
 	switch {
+	case errors.Is(err, desired.Keep):
+		return err
 	case errors.Is(err, errForeignCredential):
 		s.decision = refused(s.cluster, registration.ReasonCredentialConflict, "%s; the agent asks again with a random of its own by itself", err)
 	case errors.Is(err, satoken.ErrTokenPending):
@@ -100,8 +104,8 @@ func (h *handler) applyGrant(s *state, objs []runtime.Object) error {
 	return nil
 }
 
-// applyAndMint applies the objects and mints the credential if one is due. The Role and its binding are a separate set,
-// applied concurrently: the API server's escalation check takes up to 100 ms for each, and the agent needs them last.
+// applyAndMint applies the objects and mints the credential if one is due. The status Role and its binding are a separate
+// set, which the agent needs last.
 func (h *handler) applyAndMint(s *state, objs []runtime.Object) error {
 	var access, reporting []runtime.Object
 	for _, obj := range objs {
@@ -112,8 +116,6 @@ func (h *handler) applyAndMint(s *state, objs []runtime.Object) error {
 			access = append(access, obj)
 		}
 	}
-	var background errgroup.Group
-	background.Go(func() error { return h.reports.Apply(h.ctx, s.request, reporting...) })
 	err := h.grants.Apply(h.ctx, s.request, access...)
 	if err == nil && !isUsed(s.request) && s.importAccountUID != "" {
 		var record fleet.CredentialRecord
@@ -121,7 +123,10 @@ func (h *handler) applyAndMint(s *state, objs []runtime.Object) error {
 			s.credential = &record
 		}
 	}
-	return cmp.Or(err, background.Wait())
+	if s.credential != nil && h.yieldToPickup(s.request) {
+		return desired.Keep
+	}
+	return cmp.Or(err, h.reports.Apply(h.ctx, s.request, reporting...))
 }
 
 func (h *handler) writePin(cluster *fleet.Cluster, pin registration.Pin) error {

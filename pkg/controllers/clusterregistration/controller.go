@@ -3,6 +3,7 @@ package clusterregistration
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/rancher/wrangler/v3/pkg/apply"
@@ -29,6 +30,8 @@ const (
 	// within milliseconds, and when hundreds join at once within seconds: to write down each time that it was awaited would
 	// make all of them wait longer.
 	shortWait = 10 * time.Second
+	// backlogWait replaces shortWait for a namespace while at least backlog registrations are unanswered.
+	backlog, backlogWait = 50, time.Minute
 	// sweep is how often a grant is looked at beside the events of its parts: a deletion that a broken watch missed has no
 	// event that says whose the object was. A look that finds all in order costs no request.
 	sweep = 10 * time.Minute
@@ -68,6 +71,9 @@ type handler struct {
 	// refusals are the Clusters that the API server did not take.
 	refusals  *refusals
 	firstSeen firstSeen
+	// yielding holds until when each new grant yields for pickupLead; see yieldToPickup.
+	yielding   sync.Map
+	pickupLead time.Duration
 	// grants are the accounts and their rights in their clusters' namespaces, reports the right to report in a status.
 	grants, reports desired.Writer
 	ctx             context.Context
@@ -90,6 +96,7 @@ func Register(ctx context.Context, deps Deps) (waiting func() int) {
 		desired.New(deps.Apply, desired.Set{ID: names.SetGrant, Kinds: []apply.InformerGetter{deps.RoleBindings, deps.Accounts}}),
 		desired.New(deps.Apply, desired.Set{ID: names.SetReport, Kinds: []apply.InformerGetter{deps.RoleBindings, deps.Roles}}),
 	)
+	h.pickupLead = pickupLead
 	addIndexers(deps)
 	deps.Registrations.OnChange(ctx, handlerName, h.onChange)
 	now := kube.Debounced(deps.Registrations, 0)

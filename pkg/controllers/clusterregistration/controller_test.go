@@ -2,6 +2,7 @@ package clusterregistration
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -67,6 +68,22 @@ func TestAWaitForTheNamespaceThatLastsIsTold(t *testing.T) {
 	_, reason, _ := condition(t, h.live("request-1"), fleet.RegistrationConditionGranted)
 	assert.Equal(t, "WaitingForNamespace", reason)
 	assert.Equal(t, newName, h.live("request-1").Status.ClusterName)
+}
+
+func TestABacklogDelaysTheReportOfAMissingNamespace(t *testing.T) {
+	for age, want := range map[time.Duration][]string{shortWait: nil, backlogWait: {noteRequest}} {
+		h := alone(t, created(now.Add(-age)))
+		for i := range backlog {
+			name := fmt.Sprint("other-", i)
+			h.registrations.Add(request(named(name), ofClient(name), created(now)))
+		}
+		require.NoError(t, h.look(t, "request-1"))
+		h.writes()
+
+		require.NoError(t, h.look(t, "request-1"))
+
+		assert.Equal(t, want, h.writes(), age)
+	}
 }
 
 func TestAClusterThatCannotBeCreatedIsAnError(t *testing.T) {

@@ -32,6 +32,7 @@ func (h *handler) onChange(key string, r *fleet.ClusterRegistration) (*fleet.Clu
 	if r == nil {
 		h.refusals.forget(key)
 		h.firstSeen.forget(key)
+		h.yielding.Delete(key)
 		h.turns.Forget(k.Namespace, k.Name)
 		return nil, errors.Join(h.cleanupDeleted(k), h.reportLimitsAfterDeletion(k.Namespace))
 	}

@@ -24,13 +24,14 @@ func (h *handler) requestsOfPart(_, _ string, obj runtime.Object) ([]relatedreso
 	if secret, ok := obj.(*corev1.Secret); ok {
 		h.minter.recent.Seen(secret)
 	}
+	_, isAccount := obj.(*corev1.ServiceAccount)
 	owner, ok := names.ParseOwnerRef(meta.GetAnnotations()[names.OwnerAnnotation])
 	switch {
 	case !ok:
 		return nil, nil
 	case owner.Kind == registrationKind.Kind:
 		return []relatedresource.Key{{Namespace: owner.Namespace, Name: owner.Name}}, nil
-	case owner.Kind == tokenKind:
+	case owner.Kind == tokenKind && isAccount: // not its Roles, which change with every join
 		return h.requestsOfToken(owner.Namespace, owner.Name, nil)
 	}
 	return nil, nil
@@ -221,7 +222,7 @@ func grantedReason(r *fleet.ClusterRegistration) string {
 
 // lately is how old a request may be to count as one whose agent waits at this moment. What nobody could answer for longer
 // waits for something else than the hub's time.
-const lately = time.Minute
+const lately = 2 * time.Minute
 
 // waiting is how many requests came lately and have no answer yet.
 func (h *handler) waiting() int {

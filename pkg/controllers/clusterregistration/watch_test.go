@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
@@ -42,6 +43,7 @@ func TestEveryChangeFindsTheRequestsThatItMayAnswer(t *testing.T) {
 		"an account":               {h.requestsOfPart, "", "", &corev1.ServiceAccount{ObjectMeta: owned("ClusterRegistration/fleet-default/request-9/u")}, []string{"request-9"}},
 		"a credential":             {h.requestsOfPart, "", "", &corev1.Secret{ObjectMeta: owned("ClusterRegistration/fleet-default/request-9/u")}, []string{"request-9"}},
 		"an import account":        {h.requestsOfPart, "", "", importAccount(token()), []string{"request-1"}},
+		"an import account's Role": {h.requestsOfPart, "", "", &rbacv1.Role{ObjectMeta: importAccount(token()).ObjectMeta}, nil},
 		"something of a Cluster":   {h.requestsOfPart, "", "", &corev1.Secret{ObjectMeta: owned("Cluster/fleet-default/edge/u")}, nil},
 		"something foreign":        {h.requestsOfPart, "", "", &corev1.Secret{}, nil},
 		"something that is gone":   {h.requestsOfPart, "", "", nil, nil},

@@ -177,10 +177,11 @@ func canariesOf(cfg config.Config) labels.Selector {
 const (
 	// throttleThreshold is how many requests without an answer are one: fewer are answered before a bundle is written.
 	throttleThreshold = 10
-	// throttleInterval is when a throttled Bundle is requeued. maxThrottle limits throttling, counted from the cluster's
-	// registration.
-	throttleInterval = 2 * time.Second
-	maxThrottle      = time.Minute
+	// A throttled Bundle is requeued after throttleInterval, or after throttlePerRequest for each unanswered request if that
+	// is longer. maxThrottle limits throttling, counted from the cluster's registration.
+	throttleInterval   = 2 * time.Second
+	throttlePerRequest = 20 * time.Millisecond
+	maxThrottle        = time.Minute
 	// unseenFor is how long a first bundle that was written is not written again though the cache does not show it: a cache
 	// is behind for seconds while many join. One that somebody deletes before it was seen comes back after this time.
 	unseenFor = 5 * time.Second
@@ -198,10 +199,15 @@ func (h *handler) cacheDelay(f facts, now time.Time) time.Duration {
 // throttleDelay is how long a first bundle waits for agents that have no answer yet, 0 where it is written now. A running agent
 // misses nothing until its first upgrade, but its bundle, deployment and statuses are half of what a join costs the hub.
 func (h *handler) throttleDelay(f facts, now time.Time) time.Duration {
-	if f.bundle != nil || h.Waiting == nil || now.Sub(registeredAt(f.cluster)) >= maxThrottle || h.Waiting() < throttleThreshold {
+	left := registeredAt(f.cluster).Add(maxThrottle).Sub(now)
+	if f.bundle != nil || h.Waiting == nil || left <= 0 {
 		return 0
 	}
-	return throttleInterval
+	waiting := h.Waiting()
+	if waiting < throttleThreshold {
+		return 0
+	}
+	return max(throttleInterval, min(time.Duration(waiting)*throttlePerRequest, left))
 }
 
 // registeredAt is when a cluster registered, the beginning of time where nobody says.

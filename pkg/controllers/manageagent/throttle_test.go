@@ -23,6 +23,9 @@ func TestAFirstBundleGivesWayToAgentsThatWaitForTheirAnswer(t *testing.T) {
 	assert.True(t, again, "it is looked at again by itself")
 	assert.Equal(t, throttleInterval, after)
 
+	waiting = 500
+	assert.Equal(t, 10*time.Second, h.throttleDelay(facts{cluster: cluster()}, now), "a long backlog is checked less often")
+
 	waiting = throttleThreshold - 1
 	calls, err = h.look(t)
 	require.NoError(t, err)
