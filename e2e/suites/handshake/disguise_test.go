@@ -14,6 +14,7 @@ var masks = []struct {
 	{regexp.MustCompile(`request-[bcdfghjklmnpqrstvwxz2456789]{49}-[0-9a-f]{5}`), "REQUEST-ACCOUNT"},
 	{regexp.MustCompile(`\b[bcdfghjklmnpqrstvwxz2456789]{54}\b`), "RANDOM"},
 	{regexp.MustCompile(`\bpublicKey: [+/=A-Za-z0-9]{44}`), "publicKey: KEY"},
+	{regexp.MustCompile(`"publicKey":"[+/=A-Za-z0-9]{44}"`), `"publicKey":"KEY"`},
 	{regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`), "UID"},
 	{regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){2,3}-[0-9a-f]{1,11}-[0-9a-f]{5,6}\b`), "CUT-UID"}, // a name that was shortened
 	{regexp.MustCompile(`\bc-[0-9a-f]{61}\b`), "CREDENTIAL"},
