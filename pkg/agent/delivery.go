@@ -65,8 +65,9 @@ func startDelivery(ctx context.Context, cfg *rest.Config, client kubernetes.Inte
 		Quarantine: quarantine.Start(ctx, cfg.Host+" "+o.Namespace+" "+o.Version, client.CoreV1().Pods(o.Namespace), o.PodName, o.Clock),
 		Workers:    o.Workers, Clock: o.Clock, Metrics: counted,
 		Wanted: report.Want, TakenBack: report.IsTakenBack,
-		Synced: func() { wake(woken) },
-		Told:   func() { wake(d.told) },
+		ForgetNames: deployer.ForgetNames,
+		Synced:      func() { wake(woken) },
+		Told:        func() { wake(d.told) },
 	})
 	d.garbage = gc.Config{
 		List: deployer.List, Unknown: d.reconciler.Unknown, Look: d.reconciler.Look, Wake: woken,

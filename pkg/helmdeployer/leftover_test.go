@@ -1,12 +1,38 @@
 package helmdeployer
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"helm.sh/helm/v3/pkg/release"
 )
+
+func TestInheritedReleaseIsLeftOverAfterAMove(t *testing.T) {
+	for _, moved := range []bool{true, false} {
+		w, ctx := newWorld(t), t.Context()
+		deployed, err := w.agent(nil).Deploy(ctx, raw("app", configMap("a", "one"))) // like upstream: no seal and no origin
+		require.NoError(t, err)
+		d := w.deployer()
+		load := func() {
+			_, err := d.Load(ctx, deployed.ID, ownerOf("app"))
+			require.NoError(t, err)
+		}
+		load()
+		d.ForgetNames()
+		if !moved {
+			load()
+		}
+		listed, err := d.List(ctx)
+		require.NoError(t, err)
+		leftover, err := d.Leftover(ctx, listed[0], "current")
+		require.NoError(t, err)
+		assert.Equal(t, moved, leftover != nil)
+		assert.Equal(t, moved, errors.Is(d.Uninstall(ctx, "app"), ErrUnproven))
+		assert.Equal(t, moved, w.has("ConfigMap", appNamespace, "a"))
+	}
+}
 
 func TestPruneLeftover(t *testing.T) {
 	for name, test := range map[string]struct {

@@ -24,7 +24,11 @@ func (d *Deployer) Load(ctx context.Context, releaseID string, owner Owner) (Rel
 	if err := reserve(ctx, d.loaded.manifestSize(id.String())); err != nil {
 		return Release{}, err
 	}
+	owned := id.Namespace == owner.Namespace && id.Name == owner.Name
 	if objects, ok := d.loaded.get(id.String()); ok {
+		if owned {
+			d.trusted.name(id.Namespace, id.Name, owner.BundleID)
+		}
 		return Release{ID: id.String(), Namespace: id.Namespace, Objects: objects}, nil
 	}
 	self, err := d.self()
@@ -41,7 +45,7 @@ func (d *Deployer) Load(ctx context.Context, releaseID string, owner Owner) (Rel
 	if d.isOutsized(ctx, id.Namespace, id.Name, found) {
 		return Release{}, fmt.Errorf("release %s: its Secret was not written by this agent and is larger than %d bytes: %w", id, maxUnsealed, ErrNoRelease)
 	}
-	if id.Namespace == owner.Namespace && id.Name == owner.Name {
+	if owned {
 		d.trusted.name(id.Namespace, id.Name, owner.BundleID)
 		agrees := found.Version == id.Revision && d.agree(owner, found) == nil
 		if agrees && (!d.isStrict() || d.isSealed(ctx, id.Namespace, id.Name, found)) {

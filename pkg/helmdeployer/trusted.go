@@ -72,6 +72,14 @@ func (t *trusted) name(namespace, name, bundle string) {
 	t.named[[2]string{namespace, name}] = bundle
 }
 
+// ForgetNames makes the deployer forget which releases the hub has named, until Load names them again. Upstream Fleet's
+// releases record no Cluster, so only this keeps them from being uninstalled when the agent joins another one.
+func (d *Deployer) ForgetNames() {
+	d.trusted.mu.Lock()
+	defer d.trusted.mu.Unlock()
+	clear(d.trusted.named)
+}
+
 // isNamed says whether more than its record says of a release that it is the bundle's.
 func (t *trusted) isNamed(of Deployed) bool {
 	t.mu.Lock()

@@ -76,6 +76,7 @@ func TestSwitchAndRollBack(t *testing.T) {
 		h.awaitExpiringCredential(c)
 	}
 	h.awaitGone(names.RollbackTokenLabel, core("secrets"))
+	h.awaitGone("join-"+string(h.uids["join"])+"-creds", rbac("roles"), rbac("rolebindings"))
 	h.joinWithSavedValues(downstream, savedToken)
 
 	h.migrate("prepare-rollback")
@@ -88,6 +89,25 @@ func TestSwitchAndRollBack(t *testing.T) {
 		h.awaitReconciled(c)
 	}
 	require.Equal(t, before, h.workloads(clusters))
+
+	h.upgrade()
+	_, err = h.StartController(stage.Until(t, timeout))
+	require.NoError(t, err)
+	h.moveToEmptyWorkspace(edge)
+	require.Equal(t, before, h.workloads(clusters))
+}
+
+// moveToEmptyWorkspace has the running agent join another Cluster, and waits until it reports upstream's release as left over.
+func (h *hub) moveToEmptyWorkspace(c cluster) {
+	ctx := stage.Until(h.t, timeout)
+	c.Workspace = "moved"
+	require.NoError(h.t, h.EnsureNamespace(ctx, c.Workspace))
+	values, err := h.NewToken(ctx, c.Workspace, "move", fleet.ClusterRegistrationTokenSpec{ClusterName: c.Name})
+	require.NoError(h.t, err)
+	require.NoError(h.t, c.api.WriteBootstrap(ctx, stage.SystemNamespace, values))
+	h.awaitCluster(c, "a leftover release", func(c *fleet.Cluster) bool {
+		return c.Status.Agent.Leftovers != nil && c.Status.Agent.Leftovers.Count == 1 && c.Status.Summary.Ready == 1
+	})
 }
 
 func (h *hub) checkReport() {

@@ -62,6 +62,9 @@ func (p *pass) load(ctx context.Context) (missing bool, err error) {
 		return false, nil
 	}
 	release, err := p.Deployer.Load(ctx, p.status.Release, p.owner())
+	if current := p.Reconciler.session(); current != nil && current != p.session {
+		p.forgetNames() // this pass named a release for the previous session
+	}
 	switch {
 	case errors.Is(err, helmdeployer.ErrNoRelease):
 		return true, nil

@@ -99,7 +99,14 @@ func (r *Reconciler) session() *attached {
 func (r *Reconciler) use(session *attached) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.forgetNames()
 	r.current = session
+}
+
+func (r *Reconciler) forgetNames() {
+	if r.ForgetNames != nil {
+		r.ForgetNames()
+	}
 }
 
 // leave gives a session up, unless another has taken its place.

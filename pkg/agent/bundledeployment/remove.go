@@ -168,6 +168,7 @@ func (r *Reconciler) takeAway(ctx context.Context, session *attached, name strin
 		switch {
 		case errors.Is(err, helmdeployer.ErrUnproven): // it may be anybody's, and its record anybody's work
 			log.Warnf("Removal is incomplete: %v", err)
+			return nil // its workloads may still use the copies
 		case err != nil:
 			return err
 		default:

@@ -192,6 +192,22 @@ func TestAReleaseThatIsNotProvenIsLeftAlone(t *testing.T) {
 	w.never("asked again", func() bool { return w.reads(deployments) > asked || len(w.removed()) > 0 })
 }
 
+func TestCopiesStayWithAnUnverifiedRelease(t *testing.T) {
+	w := start(t)
+	w.putSource("one")
+	w.put("app", copies)
+	w.isDeployed("app")
+	w.deployer.with(func() { w.deployer.fails["app"] = helmdeployer.ErrUnproven })
+	w.hub.Remove(deployments, clusterNamespace, "app")
+	w.eventually("the removal ends", func() bool {
+		w.memory.mu.Lock()
+		defer w.memory.mu.Unlock()
+		return w.memory.notes["app"] == nil
+	})
+	_, err := w.copied()
+	assert.NoError(t, err)
+}
+
 // The name of a bundle says nothing of what is in it.
 func TestABundleThatIsCalledLikeAnAgentsIsUninstalled(t *testing.T) {
 	w := start(t)

@@ -39,3 +39,22 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: join-[[uid "join"]]-role}
 subjects:
   - {kind: ServiceAccount, name: join-[[uid "join"]], namespace: [[.Workspace]]}
+---
+# Before 0.16, the account can read every Secret in the registration namespace.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: join-[[uid "join"]]-creds
+  namespace: cattle-fleet-clusters-system
+  [[.Owner "cluster-group-token" "ClusterRegistrationToken" "join"]]
+rules: [{apiGroups: [""], resources: [secrets], verbs: [get]}]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: join-[[uid "join"]]-creds
+  namespace: cattle-fleet-clusters-system
+  [[.Owner "cluster-group-token" "ClusterRegistrationToken" "join"]]
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: join-[[uid "join"]]-creds}
+subjects:
+  - {kind: ServiceAccount, name: join-[[uid "join"]], namespace: [[.Workspace]]}
