@@ -1,7 +1,10 @@
 package controllers
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 )
@@ -24,34 +28,80 @@ var requiredCRDs = []string{
 	fleet.PolicyResourceName, fleet.ScheduleResourceName,
 }
 
-// awaitCRDs waits until the API server serves Fleet's CRDs, and returns false if ctx ends first. The pod must report
-// Ready meanwhile: Rancher may wait for the fleet chart before it installs fleet-crd.
-func awaitCRDs(ctx context.Context, clients kubernetes.Interface) bool {
+// crdField is a field that the CRDs of upstream Fleet and of earlier releases lack.
+type crdField struct{ resource, path string }
+
+// With an outdated CRD, the API server silently drops what the controllers store, such as keys and credential records. Each
+// process checks only CRDs that it may read. Helm updates CRDs in alphabetical order, so clusters also covers registrations.
+var (
+	controllerFields = []crdField{{fleet.BundleResourceName, "status.doNotDeployMode"}, {fleet.ClusterResourceName, "spec.pruneReleases"}}
+	gitJobFields     = []crdField{{fleet.GitRepoResourceName, "status.syncedInputs"}, {fleet.HelmOpResourceName, "spec.rolloutStrategy.maxRemoved"}}
+)
+
+const crdRequestTimeout = 15 * time.Second
+
+// awaitCRDs waits until the API server serves Fleet's CRDs with the given fields, and returns false if ctx ends first. The
+// pod must report Ready meanwhile: Rancher may wait for the fleet chart before it installs or upgrades fleet-crd.
+func awaitCRDs(ctx context.Context, clients kubernetes.Interface, fields []crdField) bool {
 	var logged string
 	return wait.PollUntilContextCancel(ctx, time.Second, true, func(ctx context.Context) (bool, error) {
-		missing, err := missingCRDs(ctx, clients)
-		if err == nil && len(missing) == 0 {
-			return true, nil
+		err := checkCRDs(ctx, clients.Discovery().RESTClient(), fields)
+		if err != nil && err.Error() != logged && ctx.Err() == nil {
+			logged = err.Error()
+			logrus.Warnf("Waiting for CRDs: %s", logged)
 		}
-		cause := "install the fleet-crd chart; missing: " + strings.Join(missing, ", ")
-		if err != nil {
-			cause = err.Error()
-		}
-		if cause != logged && ctx.Err() == nil {
-			logrus.Warnf("Waiting for CRDs: %s", cause)
-			logged = cause
-		}
-		return false, nil
+		return err == nil, nil
 	}) == nil
 }
 
-func missingCRDs(ctx context.Context, clients kubernetes.Interface) ([]string, error) {
+func checkCRDs(ctx context.Context, client rest.Interface, fields []crdField) error {
 	var served metav1.APIResourceList
-	err := clients.Discovery().RESTClient().Get().AbsPath("/apis", fleet.SchemeGroupVersion.String()).Timeout(15 * time.Second).Do(ctx).Into(&served)
+	err := client.Get().AbsPath("/apis", fleet.SchemeGroupVersion.String()).Timeout(crdRequestTimeout).Do(ctx).Into(&served)
 	if err != nil && !apierrors.IsNotFound(err) {
-		return nil, err
+		return err
 	}
-	return slices.DeleteFunc(slices.Clone(requiredCRDs), func(name string) bool {
+	missing := slices.DeleteFunc(slices.Clone(requiredCRDs), func(name string) bool {
 		return slices.ContainsFunc(served.APIResources, func(r metav1.APIResource) bool { return r.Name == name })
-	}), nil
+	})
+	if len(missing) > 0 {
+		return fmt.Errorf("install the fleet-crd chart; missing: %s", strings.Join(missing, ", "))
+	}
+	for _, field := range fields {
+		if err := checkCRDField(ctx, client, field); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// crdSchema and crdVersion are the parts of a CRD that list its fields.
+type (
+	crdSchema  struct{ Properties map[string]*crdSchema }
+	crdVersion struct {
+		Name   string
+		Schema struct{ OpenAPIV3Schema *crdSchema }
+	}
+)
+
+func checkCRDField(ctx context.Context, client rest.Interface, field crdField) error {
+	name := field.resource + "." + fleet.SchemeGroupVersion.Group
+	result := client.Get().AbsPath("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", name).
+		SetHeader("Accept", "application/json").Timeout(crdRequestTimeout).Do(ctx)
+	data, _ := result.Raw() // Error has the API server's message
+	var crd struct {
+		Spec struct{ Versions []crdVersion }
+	}
+	if err := cmp.Or(result.Error(), json.Unmarshal(data, &crd)); err != nil {
+		return fmt.Errorf("reading CRD %s: %w", name, err)
+	}
+	if !slices.ContainsFunc(crd.Spec.Versions, func(v crdVersion) bool {
+		return v.Name == fleet.SchemeGroupVersion.Version && v.Schema.OpenAPIV3Schema.has(strings.Split(field.path, "."))
+	}) {
+		return fmt.Errorf("upgrade the fleet-crd chart; CRD %s has no field %s", name, field.path)
+	}
+	return nil
+}
+
+func (s *crdSchema) has(path []string) bool {
+	return s != nil && (len(path) == 0 || s.Properties[path[0]].has(path[1:]))
 }

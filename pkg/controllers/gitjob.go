@@ -48,7 +48,7 @@ func RunGitJob(ctx context.Context, o GitJobOptions) error {
 	var leads, started atomic.Bool
 	defer export(o.Registry, leaderMetrics(o.Options, "gitjob", &started))()
 	defer serve(ctx, o.Options, &leads, &started)()
-	if !awaitCRDs(ctx, clients) {
+	if !awaitCRDs(ctx, clients, gitJobFields) {
 		return nil
 	}
 	leads.Store(true) // not Ready until webhooks are received

@@ -72,7 +72,7 @@ func Run(ctx context.Context, o Options) error {
 	defer export(o.Registry, leaderMetrics(o, "controller", &started))()
 	stop := serve(ctx, o, &leads, &started)
 	defer stop()
-	if !awaitCRDs(ctx, clients) {
+	if !awaitCRDs(ctx, clients, controllerFields) {
 		return nil
 	}
 	return process.Lead(ctx, clients, o.Election, func(ctx context.Context) error {
