@@ -85,6 +85,7 @@ func (h *handler) deployAll(bundle *fleet.Bundle) error {
 		return err
 	}
 	h.remember(in)
+	adopting := h.stillAdopting(bundle, out)
 	if !still {
 		if out.removalPaused = paused; paused == nil {
 			out.retry = errors.Join(out.retry, h.prune(in, verdict.Remove))
@@ -93,8 +94,8 @@ func (h *handler) deployAll(bundle *fleet.Bundle) error {
 		out.deferredRemovals = len(verdict.Deferred)
 		out.retry = errors.Join(out.retry, h.sweepCopies(in))
 	}
-	if out.behind && target.IsInherited(bundle) {
-		h.goOn(bundle, out) // writing the status would end the adoption of BundleDeployments that still need it
+	if adopting {
+		h.goOn(bundle, out)
 		return out.retry
 	}
 	if err := h.report(in, out, res); err != nil {

@@ -3,6 +3,7 @@ package bundle
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -38,6 +39,26 @@ func (h *handler) migrateDoNotDeploy(bundle *fleet.Bundle) (outdated bool, err e
 		"doNotDeploy now applies only to the first matching target. This Bundle keeps the previous behavior. To adopt the new one, list exclusions first and set annotation %s=%s",
 		target.DoNotDeployModeAnnotation, target.FirstMatch)
 	return true, nil
+}
+
+// adoptionTimeout limits how long failing writes keep an inherited Bundle from reporting its status.
+const adoptionTimeout = 2 * time.Minute
+
+// stillAdopting reports whether an inherited Bundle has BundleDeployments that a retry may still write. Writing the Bundle's
+// status ends the adoption, and those would then be redeployed.
+func (h *handler) stillAdopting(bundle *fleet.Bundle, rolled outcome) bool {
+	if !target.IsInherited(bundle) || !rolled.behind && rolled.retry == nil {
+		return false
+	}
+	if rolled.behind {
+		return true
+	}
+	before := h.state.bundles.update(bundle.Namespace+"/"+bundle.Name, func(s *bundleState) {
+		if s.adoptionFailed.IsZero() {
+			s.adoptionFailed = h.Clock.Now()
+		}
+	})
+	return before.adoptionFailed.IsZero() || h.Clock.Since(before.adoptionFailed) < adoptionTimeout
 }
 
 // reconciledByUpstream relies on two differences: upstream Fleet's field manager is "fleetcontroller", and it sets no

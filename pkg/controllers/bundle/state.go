@@ -20,6 +20,7 @@ type bundleState struct {
 	clusters        int            // how many it targets
 	statusWrittenAt time.Time      // spaces out status writes during a rollout
 	staleBackoff    time.Duration  // the next delay if the cache is stale again
+	adoptionFailed  time.Time      // when a write to an inherited BundleDeployment first failed
 	missingSince    time.Time      // set if the Bundle is gone but its BundleDeployments are not
 	kept            verdict        // why those BundleDeployments are kept
 	ignoredShard    string         // the shard label that an Event was recorded for

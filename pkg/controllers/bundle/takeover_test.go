@@ -2,6 +2,7 @@ package bundle
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -45,6 +46,33 @@ func TestTakeoverSurvivesAConflict(t *testing.T) {
 	w.mustLook()
 	assert.Equal(t, id, w.deployment("one").Spec.DeploymentID)
 	assert.NotEmpty(t, w.status().DoNotDeployMode)
+}
+
+func TestTakeoverRetriesFailedWritesForALimitedTime(t *testing.T) {
+	for _, recovers := range []bool{true, false} {
+		w := newWorld(t)
+		w.addCluster("one", prod)
+		w.inheritBundle(`{targets: [{helm: {maxHistory: 5}}]}`, "fleetcontroller", "")
+		id := w.inheritDeployment(`{}`)
+		w.fail = func(kind, verb, _ string) error {
+			if kind == "deployment" && verb != "get" {
+				return apierrors.NewTooManyRequests("overloaded", 1)
+			}
+			return nil
+		}
+		require.Error(t, w.look())
+		require.Empty(t, w.status().DoNotDeployMode)
+		if recovers {
+			w.fail = nil
+			w.mustLook()
+			w.mustLook()
+			assert.Equal(t, id, w.deployment("one").Spec.DeploymentID)
+		} else {
+			w.clock.SetTime(w.clock.Now().Add(adoptionTimeout))
+			require.Error(t, w.look())
+			assert.Contains(t, fmt.Sprint(w.status().Conditions), "overloaded")
+		}
+	}
 }
 
 func TestTakeoverInAHaltedRollout(t *testing.T) {
