@@ -51,7 +51,8 @@ func checkMigration(c *cli.Context) error {
 	if _, err := form(c); err != nil {
 		return err
 	}
-	h, err := connect(c)
+	// connect would warn that our controller is not running.
+	h, err := newHub(c.String(flagKubeconfig), c.String(flagContext))
 	if err != nil {
 		return err
 	}
@@ -67,7 +68,7 @@ func checkMigration(c *cli.Context) error {
 	if report, err = forEyes(report); err != nil {
 		return err
 	}
-	if err := present(c, report, func(out io.Writer) error { return printFindings(out, report) }); err != nil {
+	if err := present(c, report, func(out io.Writer) error { return printMigrationReport(out, report) }); err != nil {
 		return err
 	}
 	if report.Count(migrate.Blocker) > 0 {
@@ -82,15 +83,21 @@ func checkFleetYAMLs(dir string, report *migrate.Report) error {
 		return err
 	}
 	defer func() { _ = root.Close() }()
-	return fs.WalkDir(root.FS(), ".", func(path string, entry fs.DirEntry, err error) error {
+	found := false
+	err = fs.WalkDir(root.FS(), ".", func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() || entry.Name() != "fleet.yaml" && entry.Name() != "fleet.yml" {
 			return err
 		}
+		found = true
 		if err := bundlereader.CheckConfig(root.FS(), path); err != nil {
 			report.Add(migrate.Blocker, "FleetYAMLRejected", filepath.Join(dir, path), "The next sync would fail: "+err.Error())
 		}
 		return nil
 	})
+	if !found {
+		report.Add(migrate.Warning, "FleetYAMLNotFound", dir, "This checkout has no fleet.yaml, so nothing in it was checked")
+	}
+	return err
 }
 
 func checkUpstreamHub(c *cli.Context, h *hub, report *migrate.Report) error {
@@ -102,11 +109,10 @@ func checkUpstreamHub(c *cli.Context, h *hub, report *migrate.Report) error {
 	for _, cluster := range clusters {
 		report.Cluster(cluster, kubeconfigProblem(ctx, h, cluster), time.Now())
 	}
-	deployments, err := h.clients.AppsV1().Deployments(c.String(flagSystem)).List(ctx, metav1.ListOptions{})
+	sharded, err := checkUpstreamController(ctx, h, c.String(flagSystem), report)
 	if err != nil {
-		return fmt.Errorf("listing Deployments: %w", err)
+		return err
 	}
-	sharded := slices.ContainsFunc(deployments.Items, func(d appsv1.Deployment) bool { return strings.HasPrefix(d.Name, "fleet-controller-shard-") })
 	return errors.Join(
 		eachIfServed(ctx, h, fleet.ClusterRegistrationTokenResourceName, report.Token),
 		eachIfServed(ctx, h, fleet.ScheduleResourceName, report.Schedule),
@@ -133,6 +139,23 @@ func checkUpstreamHub(c *cli.Context, h *hub, report *migrate.Report) error {
 	)
 }
 
+func checkUpstreamController(ctx context.Context, h *hub, namespace string, report *migrate.Report) (sharded bool, _ error) {
+	list, err := h.clients.AppsV1().Deployments(namespace).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return false, fmt.Errorf("listing Deployments: %w", err)
+	}
+	i := slices.IndexFunc(list.Items, func(d appsv1.Deployment) bool { return d.Name == names.ControllerDeployment })
+	if i < 0 {
+		return false, fmt.Errorf("namespace %.64q has no Deployment %s: set --%s to the namespace of upstream Fleet", namespace, names.ControllerDeployment, flagSystem)
+	}
+	server, err := h.clients.Discovery().ServerVersion()
+	if err != nil {
+		return false, fmt.Errorf("reading the Kubernetes version: %w", err)
+	}
+	report.Hub(&list.Items[i], server.GitVersion)
+	return slices.ContainsFunc(list.Items, func(d appsv1.Deployment) bool { return strings.HasPrefix(d.Name, names.ControllerDeployment+"-shard-") }), nil
+}
+
 // eachIfServed lists a resource in all namespaces. Older versions of upstream Fleet lack some CRDs.
 func eachIfServed[T any](ctx context.Context, h *hub, resource string, do func(*T)) error {
 	err := eachAsIs(ctx, h, kind{resource: resource}, metav1.NamespaceAll, metav1.ListOptions{}, do)
@@ -154,18 +177,23 @@ func kubeconfigProblem(ctx context.Context, h *hub, c *fleet.Cluster) error {
 	return err
 }
 
-func printFindings(out io.Writer, report *migrate.Report) error {
+func printMigrationReport(out io.Writer, report *migrate.Report) error {
 	t := &explainText{out: out}
+	printFindings(t, report, " (-o yaml lists all)")
+	t.line("Blockers: %d, warnings: %d", report.Count(migrate.Blocker), report.Count(migrate.Warning))
+	return t.err
+}
+
+// printFindings prints moreHint after the number of objects that it omits.
+func printFindings(t *explainText, report *migrate.Report, moreHint string) {
 	for _, f := range report.Findings {
 		t.wrapped(fmt.Sprintf("%s (%s): ", f.Severity, f.Reason), "    ", f.Message)
 		for _, object := range f.Objects[:min(len(f.Objects), maxFindingObjects)] {
 			t.line("  - %s", object)
 		}
 		if more := len(f.Objects) - maxFindingObjects; more > 0 {
-			t.line("  - and %d more (-o yaml lists all)", more)
+			t.line("  - and %d more%s", more, moreHint)
 		}
 		t.line("")
 	}
-	t.line("Blockers: %d, warnings: %d", report.Count(migrate.Blocker), report.Count(migrate.Warning))
-	return t.err
 }

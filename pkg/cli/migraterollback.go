@@ -1,13 +1,17 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
 	coordinationv1 "k8s.io/api/coordination/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
@@ -26,12 +30,15 @@ func prepareRollbackCommand() *cli.Command {
 			"Examples:\n\n   fleet migrate prepare-rollback\n   fleet migrate prepare-rollback --undo",
 		Flags: append(contextFlags(), hubNamespaceFlag(),
 			&cli.BoolFlag{Name: "undo", Usage: "return to expiring credentials"},
-			&cli.DurationFlag{Name: "timeout", Value: 5 * time.Minute, Usage: "how long to wait for the agents"}),
+			&cli.DurationFlag{Name: flagTimeout, Value: 5 * time.Minute, Usage: "how long to wait for the agents"}),
 		Action: prepareRollback,
 	}
 }
 
 func prepareRollback(c *cli.Context) error {
+	if err := cmp.Or(checkArguments(c, 0, 0, "no arguments"), checkTimeout(c)); err != nil {
+		return err
+	}
 	h, err := connect(c)
 	if err != nil {
 		return err
@@ -39,50 +46,75 @@ func prepareRollback(c *cli.Context) error {
 	undo := c.Bool("undo")
 	// Upstream Fleet before 0.15.1 deletes namespaces that have this label but no Cluster.
 	agents := names.NamespacesOf(c.String(flagSystem)).Agents
-	if _, err := h.clients.CoreV1().Namespaces().Patch(c.Context, agents, types.MergePatchType, togglePatch("labels", names.ManagedLabel, undo), metav1.PatchOptions{}); err != nil {
-		return fmt.Errorf("updating namespace %s (derived from --%s): %w", agents, flagSystem, err)
+	_, err = h.clients.CoreV1().Namespaces().Patch(c.Context, agents, types.MergePatchType, togglePatch("labels", names.ManagedLabel, undo), metav1.PatchOptions{})
+	if apierrors.IsNotFound(err) {
+		return fmt.Errorf("namespace %s does not exist: this hub was not switched, or --%s or --%s is wrong", agents, flagSystem, flagContext)
+	} else if err != nil {
+		return fmt.Errorf("updating namespace %s: %w", agents, err)
 	}
-	done := "No agent uses an expiring credential. You can run helm rollback now."
 	if undo {
-		done = "Agents return to expiring credentials with their next heartbeats."
-		_, err = annotateForRollback(c.Context, h, false)
-	} else {
-		err = awaitRollbackCredentials(c, h)
+		if _, err = annotateForRollback(c.Context, h, false); err == nil {
+			_, err = fmt.Fprintln(c.App.Writer, "Agents return to expiring credentials with their next heartbeats.")
+		}
+		return err
 	}
-	if err == nil {
-		_, err = fmt.Fprintln(c.App.Writer, done)
+	waitErr := awaitRollbackCredentials(c, h)
+	report, err := rollbackWarnings(c.Context, h)
+	if err != nil {
+		return cmp.Or(waitErr, err)
 	}
-	return err
+	t := &explainText{out: c.App.Writer}
+	printFindings(t, report, "")
+	switch {
+	case waitErr != nil:
+		return waitErr
+	case len(report.Findings) > 0:
+		t.line("No agent uses an expiring credential. Review the warnings, then run helm rollback.")
+	default:
+		t.line("No agent uses an expiring credential. You can run helm rollback now.")
+	}
+	return t.err
+}
+
+func rollbackWarnings(ctx context.Context, h *hub) (*migrate.Report, error) {
+	report := &migrate.Report{}
+	err := errors.Join(
+		eachIfServed(ctx, h, fleet.ClusterResourceName, report.RollbackCluster),
+		eachIfServed(ctx, h, fleet.ClusterRegistrationResourceName, report.RollbackRegistration),
+		eachIfServed(ctx, h, fleet.ClusterRegistrationTokenResourceName, report.RollbackToken),
+		eachIfServed(ctx, h, fleet.BundleResourceName, report.RollbackBundle),
+	)
+	if err != nil {
+		return nil, err
+	}
+	return forEyes(report)
 }
 
 func awaitRollbackCredentials(c *cli.Context, h *hub) error {
-	var waiting, ungranted []string
-	err := wait.PollUntilContextTimeout(c.Context, 2*time.Second, c.Duration("timeout"), true, func(context.Context) (bool, error) {
+	var waiting []string
+	err := wait.PollUntilContextTimeout(c.Context, 2*time.Second, c.Duration(flagTimeout), true, func(context.Context) (bool, error) {
 		leases, err := annotateForRollback(c.Context, h, true)
 		if err != nil {
 			return false, err
 		}
 		before := len(waiting)
-		waiting, ungranted = nil, nil
+		waiting = nil
 		err = each(c.Context, h, kindRequest, metav1.NamespaceAll, metav1.ListOptions{}, func(r *fleet.ClusterRegistration) error {
 			if cluster := (object{r.Namespace, r.Status.ClusterName}); !migrate.SurvivesRollback(r, leases[cluster]) {
-				waiting = append(waiting, fmt.Sprintf("%s (%s)", cluster, r.Name))
-			} else if !r.Status.Granted {
-				ungranted = append(ungranted, r.Namespace+"/"+r.Name)
+				waiting = append(waiting, cluster.String())
 			}
 			return nil
 		})
+		slices.Sort(waiting)
+		waiting = slices.Compact(waiting)
 		if len(waiting) > 0 && len(waiting) != before {
-			note(c, "waiting for %d agent(s)", len(waiting))
+			note(c, "Waiting for %d agent(s)", len(waiting))
 		}
 		return len(waiting) == 0, err
 	})
-	if len(ungranted) > 0 {
-		note(c, "upstream Fleet grants pending, denied and revoked ClusterRegistrations; delete these first: %s", strings.Join(ungranted, ", "))
-	}
 	if wait.Interrupted(err) && len(waiting) > 0 {
-		return fmt.Errorf("these clusters still have an expiring credential: %s. Check them with `fleet cluster explain` and run this command again, or register them again after the rollback",
-			strings.Join(waiting, ", "))
+		return fmt.Errorf("%d cluster(s) still have an expiring credential. Check them with `fleet cluster explain` and run this command again, or register them again after the rollback: %s",
+			len(waiting), strings.Join(waiting, ", "))
 	}
 	return err
 }
@@ -99,7 +131,11 @@ func annotateForRollback(ctx context.Context, h *hub, on bool) (map[object]*coor
 		if lease.Name != names.HeartbeatLease {
 			continue
 		}
-		leases[object{lease.Annotations[names.ClusterNamespaceAnnotation], lease.Annotations[names.ClusterAnnotation]}] = &lease
+		// A readmitted cluster also has a Lease in its previous namespace.
+		cluster := object{lease.Annotations[names.ClusterNamespaceAnnotation], lease.Annotations[names.ClusterAnnotation]}
+		if other := leases[cluster]; other == nil || other.CreationTimestamp.Before(&lease.CreationTimestamp) {
+			leases[cluster] = &lease
+		}
 		if (lease.Annotations[names.PrepareRollbackAnnotation] == "true") == on {
 			continue
 		}

@@ -47,7 +47,7 @@ func (r *Report) Bundle(facts delivery.Facts) {
 	}
 	for _, t := range result.Targets {
 		if bd := existing[t.Cluster.Status.Namespace]; bd != nil {
-			r.deployment(on(t.Cluster.Namespace, t.Cluster.Name), t, bd)
+			r.deployment(on(t.Cluster.Namespace, t.Cluster.Name), t, bd, facts.Bundle.Spec.Paused || t.Cluster.Spec.Paused)
 		}
 		if len(t.Options.Helm.ValuesFrom) > 0 {
 			r.Add(Warning, "ValuesFromWatched", object, "Later changes to the data of helm.valuesFrom redeploy the bundle; upstream ignores them")
@@ -58,17 +58,19 @@ func (r *Report) Bundle(facts delivery.Facts) {
 	}
 }
 
-func (r *Report) deployment(object string, t target.Target, bd *fleet.BundleDeployment) {
+func (r *Report) deployment(object string, t target.Target, bd *fleet.BundleDeployment, paused bool) {
 	switch {
+	case t.DeploymentID != bd.Spec.DeploymentID && paused:
+		r.Add(Warning, "RedeployedWhenResumed", object, "The bundle is redeployed when you unpause it or its cluster")
 	case t.DeploymentID != bd.Spec.DeploymentID && bd.Spec.StagedDeploymentID != bd.Spec.DeploymentID:
-		r.Add(Warning, "RolloutInProgress", object, "A staged update continues unless it is paused, and offline clusters no longer block it")
+		r.Add(Warning, "RolloutInProgress", object, "A staged update continues, and offline clusters no longer block it")
 	case t.DeploymentID != bd.Spec.DeploymentID:
 		r.Add(Blocker, "Redeployed", object, "The bundle would be redeployed. See the difference with `fleet target --diff`, or pause the bundle")
 	case deployment.Postponed(t, bd):
 		r.Add(Warning, "OptionsPostponed", object, "Target options or value templates that upstream ignores take effect with the next deployment")
 	}
 	for _, c := range bd.Status.Conditions {
-		if (c.Type == "Installed" || c.Type == "Deployed") && c.Status == "False" {
+		if !paused && (c.Type == "Installed" || c.Type == "Deployed") && c.Status == "False" {
 			r.Add(Warning, "Retried", object, "The failed deployment is retried and may succeed. Pause the bundle to prevent that")
 		}
 	}

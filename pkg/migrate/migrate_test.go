@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	appsv1 "k8s.io/api/apps/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	"sigs.k8s.io/yaml"
 
@@ -43,6 +44,7 @@ func TestBundle(t *testing.T) {
 		{`{targets: [{doNotDeploy: true}]}`, `{}`, []string{"Uninstalled"}},
 		{`{}`, `{metadata: {name: other, namespace: other}}`, []string{"Installed"}},
 		{`{defaultNamespace: other}`, `{}`, []string{"Redeployed"}},
+		{`{defaultNamespace: other, paused: true}`, `{status: {conditions: [{type: Installed, status: "False"}]}}`, []string{"RedeployedWhenResumed"}},
 		{`{defaultNamespace: other}`, `{spec: {stagedDeploymentID: next}}`, []string{"RolloutInProgress"}},
 		{`{targets: [{helm: {maxHistory: 5}}]}`, `{}`, []string{"OptionsPostponed"}},
 		{`{valuesHash: missing}`, `{}`, []string{"BundleRejected"}},
@@ -74,6 +76,30 @@ func TestFindingsAreMergedAndRanked(t *testing.T) {
 	r.Shard("Bundle", parse[fleet.Bundle](t, `metadata: {labels: {fleet.cattle.io/shard-ref: a}}`), false)
 	require.Equal(t, []string{"KubeconfigRejected", "ShardIgnored", "ClusterOffline", "FleetYAMLNotChecked", "SecretPermission"}, reasons(r))
 	assert.Equal(t, []string{"GitRepo ws/a", "GitRepo ws/b"}, r.Findings[4].Objects)
+}
+
+func TestHub(t *testing.T) {
+	upstream := parse[appsv1.Deployment](t, `spec: {template: {spec: {containers: [{name: fleet-controller}, {name: fleet-cleanup}]}}}`)
+	var r Report
+	r.Hub(upstream, "v1.30.0-eks-1")
+	r.Cluster(parse[fleet.Cluster](t, `metadata: {labels: {fleet.cattle.io/cluster-management: other}}`), nil, time.Now())
+	require.Empty(t, reasons(r))
+	r.Hub(&appsv1.Deployment{}, "v1.29.9+k3s1")
+	assert.Equal(t, []string{"KubernetesTooOld", "NotUpstream"}, reasons(r))
+}
+
+func TestRollbackWarnings(t *testing.T) {
+	var r Report
+	r.RollbackCluster(&fleet.Cluster{})
+	r.RollbackRegistration(parse[fleet.ClusterRegistration](t, `status: {granted: true}`))
+	r.RollbackToken(parse[fleet.ClusterRegistrationToken](t, `spec: {ttl: 1h}`))
+	r.RollbackBundle(parse[fleet.Bundle](t, `status: {conditions: [{type: Ready, status: "False"}]}`))
+	require.Empty(t, reasons(r))
+	r.RollbackCluster(parse[fleet.Cluster](t, `{spec: {revoked: true}, status: {agent: {leftovers: {count: 1}}}}`))
+	r.RollbackRegistration(&fleet.ClusterRegistration{})
+	r.RollbackToken(parse[fleet.ClusterRegistrationToken](t, `spec: {ttl: 1h, requireApproval: true}`))
+	r.RollbackBundle(parse[fleet.Bundle](t, `status: {conditions: [{type: Ready, status: "False", reason: RemovalPaused}]}`))
+	assert.Equal(t, []string{"Leftovers", "NotGranted", "RemovalPaused", "Revoked", "TokenRestricted"}, reasons(r))
 }
 
 func TestSurvivesRollback(t *testing.T) {

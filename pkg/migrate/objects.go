@@ -1,9 +1,14 @@
 package migrate
 
 import (
+	"slices"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/version"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/config"
@@ -12,8 +17,22 @@ import (
 	"github.com/rancher/fleet/pkg/shard"
 )
 
+// Hub reports whether the hub itself can be switched. kubernetes is the version of its API server.
+func (r *Report) Hub(controller *appsv1.Deployment, kubernetes string) {
+	object := ref("Deployment", controller)
+	if !slices.ContainsFunc(controller.Spec.Template.Spec.Containers, func(c corev1.Container) bool { return c.Name == "fleet-cleanup" }) {
+		r.Add(Warning, "NotUpstream", object, "This does not look like upstream Fleet's controller. If the hub is already switched, this report does not apply")
+	}
+	if v, err := version.ParseGeneric(kubernetes); err == nil && v.LessThan(version.MajorMinor(1, 30)) {
+		r.Add(Blocker, "KubernetesTooOld", object, "The hub runs Kubernetes "+kubernetes+". Upgrade it to 1.30 or newer")
+	}
+}
+
 // Cluster reports what happens to a cluster's agent. kubeconfigErr is why its kubeconfig cannot be used, if it has one.
 func (r *Report) Cluster(c *fleet.Cluster, kubeconfigErr error, now time.Time) {
+	if registration.IsManagedElsewhere(c) || c.DeletionTimestamp != nil {
+		return
+	}
 	object := ref("Cluster", c)
 	_, unmanaged := c.Labels[names.NonManagedAgentLabel]
 	switch {
@@ -23,6 +42,8 @@ func (r *Report) Cluster(c *fleet.Cluster, kubeconfigErr error, now time.Time) {
 		r.Add(Info, "AgentUpgraded", object, "The agent is upgraded through its bundle, and gets a pinned key and an expiring credential")
 	case !registration.AllowedSecretNamespace(c.Namespace, c.Spec.KubeConfigSecretNamespace):
 		r.Add(Blocker, "KubeconfigRejected", object, "spec.kubeConfigSecretNamespace is not allowed: move the Secret to the Cluster's namespace")
+	case apierrors.IsForbidden(kubeconfigErr):
+		r.Add(Blocker, "NotChecked", object, "No permission to get the kubeconfig Secret")
 	case kubeconfigErr != nil:
 		r.Add(Blocker, "KubeconfigRejected", object, "The cluster cannot be imported: "+kubeconfigErr.Error())
 	default:

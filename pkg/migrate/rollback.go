@@ -2,11 +2,45 @@ package migrate
 
 import (
 	coordinationv1 "k8s.io/api/coordination/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
+
+// RollbackCluster reports what upstream Fleet would do to a cluster that this hub does not.
+func (r *Report) RollbackCluster(c *fleet.Cluster) {
+	if c.Spec.Revoked {
+		r.Add(Warning, "Revoked", ref("Cluster", c), "Upstream Fleet lets revoked clusters register again. Delete these before the rollback")
+	}
+	if leftovers := c.Status.Agent.Leftovers; leftovers != nil && leftovers.Count > 0 {
+		r.Add(Warning, "Leftovers", ref("Cluster", c), "Upstream's agent uninstalls leftover releases. List them with `fleet cluster prune --dry-run`")
+	}
+}
+
+// RollbackRegistration reports a ClusterRegistration that only upstream Fleet would grant.
+func (r *Report) RollbackRegistration(request *fleet.ClusterRegistration) {
+	if !request.Status.Granted {
+		r.Add(Warning, "NotGranted", ref("ClusterRegistration", request), "Upstream Fleet grants pending, denied and revoked ClusterRegistrations. Delete these before the rollback")
+	}
+}
+
+// RollbackToken reports a token whose restrictions upstream Fleet ignores.
+func (r *Report) RollbackToken(t *fleet.ClusterRegistrationToken) {
+	unrestricted := fleet.ClusterRegistrationTokenSpec{TTL: t.Spec.TTL}
+	if cluster, _ := registration.MadeForCluster(t); cluster == "" && !equality.Semantic.DeepEqual(t.Spec, unrestricted) {
+		r.Add(Warning, "TokenRestricted", ref("ClusterRegistrationToken", t), "Upstream Fleet enforces only a token's TTL. Delete these before the rollback")
+	}
+}
+
+// RollbackBundle reports a Bundle whose removals wait for confirmation.
+func (r *Report) RollbackBundle(b *fleet.Bundle) {
+	if ready := conditions.GetCondition(b.Status.Conditions, fleet.BundleConditionReady); ready != nil && ready.Reason == "RemovalPaused" {
+		r.Add(Warning, "RemovalPaused", ref("Bundle", b), "Upstream Fleet ignores maxRemoved and uninstalls immediately. Correct the targets before the rollback")
+	}
+}
 
 // SurvivesRollback reports whether a ClusterRegistration leaves its agent with no credential that needs renewing. lease is
 // the heartbeat Lease of its Cluster, or nil.
