@@ -153,9 +153,12 @@ func (s *Store) create(id identity) error {
 	data, err := json.Marshal([]identity{id})
 	if err == nil {
 		_, err = s.secrets.Create(&corev1.Secret{
-			// rancher-backup selects Secrets by this label.
-			ObjectMeta: metav1.ObjectMeta{Namespace: s.namespace, Name: name, Labels: map[string]string{names.ManagedLabel: "true"}},
-			Type:       names.RevocationSecretType, Data: map[string][]byte{dataKey: data},
+			ObjectMeta: metav1.ObjectMeta{
+				Namespace: s.namespace, Name: name,
+				Labels:      map[string]string{names.ManagedLabel: "true"}, // rancher-backup selects Secrets by this label
+				Annotations: map[string]string{names.RevokedClusterAnnotation: id.Workspace + "/" + id.Name},
+			},
+			Type: names.RevocationSecretType, Data: map[string][]byte{dataKey: data},
 		})
 	}
 	if err != nil && !apierrors.IsAlreadyExists(err) {

@@ -97,6 +97,11 @@ func TestRecreatedClusterReusesNoRevokedNamespace(t *testing.T) {
 	assert.Equal(t, "2 revoked", f.inherit(t, f.cluster("a", "new", "kubeconfig"), Evidence{}).Annotations[names.PlaceAnnotation])
 }
 
+func TestSecretNamesItsCluster(t *testing.T) {
+	secret := newFixture(t).secrets.Live("system", names.RevocationSecret("old"))
+	assert.Equal(t, "a/edge", secret.Annotations[names.RevokedClusterAnnotation])
+}
+
 func TestSecretInAWorkspaceRevokesNothing(t *testing.T) {
 	f := newFixture(t)
 	secret := f.secrets.Live("system", names.RevocationSecret("old")).DeepCopy()
