@@ -87,7 +87,7 @@ func valuesFile(t *testing.T, values map[string]any) string {
 	return path
 }
 
-// asRancher are the flags that Rancher installs charts with (docs/rancher.md).
+// asRancher are the flags that Rancher installs charts with (docs/guides/rancher.md).
 func asRancher(t *testing.T, name string, values map[string]any) []string {
 	t.Helper()
 	return []string{

@@ -19,7 +19,7 @@ import (
 )
 
 // Everything that a person can ask for an agent is in its running pod, which was replaced once for it, and is gone again
-// when it is not asked for any more. Rancher's own tests look at the same (docs/rancher.md).
+// when it is not asked for any more. Rancher's own tests look at the same (docs/guides/rancher.md).
 func TestOptionsOfAnAgentAreInItsPodAndGoAgain(t *testing.T) {
 	b := theBed(t)
 	c := b.imported()
