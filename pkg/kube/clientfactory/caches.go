@@ -63,8 +63,11 @@ func (c *caches) ForResourceKind(gvr schema.GroupVersionResource, kind string, n
 }
 
 func (c *caches) trim(obj any) (any, error) {
-	if bd, ok := obj.(*fleet.BundleDeployment); ok && !c.shard.Owns(bd) {
-		bd.Status.Resources = nil
+	if bd, ok := obj.(*fleet.BundleDeployment); ok {
+		if !c.shard.Owns(bd) {
+			bd.Status.Resources = nil
+		}
+		compact(bd)
 	}
 	return TrimForCache(obj)
 }
