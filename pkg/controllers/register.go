@@ -96,8 +96,9 @@ func register(ctx context.Context, hub *clientfactory.Hub, o Options, hubUID str
 		return nil, err
 	}
 	serveRecovery := registerRecovery(ctx, p)
-	background := append(registerClusters(ctx, p), serveRecovery, p.proof.Run)
-	background = append(background, registerDelivery(ctx, p)...)
+	background, waiting := registerClusters(ctx, p)
+	background = append(background, serveRecovery, p.proof.Run)
+	background = append(background, registerDelivery(ctx, p, waiting)...)
 	cleanup.Register(ctx, cleanup.Deps{
 		Clusters: hub.Fleet.Cluster(), Registrations: hub.Fleet.ClusterRegistration(), Tokens: hub.Fleet.ClusterRegistrationToken(),
 		Namespaces: hub.Core.Namespace(), Accounts: hub.Core.ServiceAccount(), Secrets: hub.Core.Secret(),
@@ -114,8 +115,8 @@ func register(ctx context.Context, hub *clientfactory.Hub, o Options, hubUID str
 	return append(background, announcing), nil
 }
 
-// registerClusters sets up what the life of a Cluster goes through.
-func registerClusters(ctx context.Context, p parts) []func(context.Context) {
+// registerClusters sets up what the life of a Cluster goes through. It also returns the count of waiting agents.
+func registerClusters(ctx context.Context, p parts) ([]func(context.Context), func() int) {
 	hub, clock := p.hub, p.options.Clock
 	clusters, requests, tokens, bundles := hub.Fleet.Cluster(), hub.Fleet.ClusterRegistration(), hub.Fleet.ClusterRegistrationToken(), hub.Fleet.Bundle()
 	accounts, secrets := hub.Core.ServiceAccount(), hub.Core.Secret()
@@ -160,5 +161,5 @@ func registerClusters(ctx context.Context, p parts) []func(context.Context) {
 		Clusters: clusters, Bundles: bundles, Apply: hub.Apply, Config: p.source, Settings: p.settings, Clock: clock,
 		Waiting: waiting, Agents: p.agents,
 	})
-	return []func(context.Context){imports, presence.Run}
+	return []func(context.Context){imports, presence.Run}, waiting
 }

@@ -37,14 +37,14 @@ func registerBundles(ctx context.Context, p parts) {
 }
 
 // registerDelivery sets up what brings bundles to clusters, and returns its worker loops.
-func registerDelivery(ctx context.Context, p parts) []func(context.Context) {
+func registerDelivery(ctx context.Context, p parts, waiting func() int) []func(context.Context) {
 	hub, clock := p.hub, p.options.Clock
 	bundles, deployments, contents, secrets := hub.Fleet.Bundle(), hub.Fleet.BundleDeployment(), hub.Fleet.Content(), hub.Core.Secret()
 
 	registerBundles(ctx, p)
 	content.Register(ctx, content.Deps{Contents: contents, Deployments: deployments, Clock: clock})
 	clusterstatus.Register(ctx, clusterstatus.Deps{
-		Clusters: hub.Fleet.Cluster(), Deployments: deployments, Namespaces: hub.Core.Namespace(), Clock: clock,
+		Clusters: hub.Fleet.Cluster(), Deployments: deployments, Namespaces: hub.Core.Namespace(), Clock: clock, Waiting: waiting,
 	})
 	clustergroup.Register(ctx, clustergroup.Deps{Groups: hub.Fleet.ClusterGroup(), Clusters: hub.Fleet.Cluster(), Clock: clock})
 	imagescan.Register(ctx, hub.Fleet.ImageScan(), clock)

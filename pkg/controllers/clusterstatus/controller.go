@@ -12,6 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/util/flowcontrol"
 	"k8s.io/utils/clock"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
@@ -32,6 +33,13 @@ const (
 	arriving = 3 * time.Second
 	// pause is how long a cluster whose bundles are under way rests between two writes.
 	pause = 5 * time.Second
+	// workers is how many statuses are written concurrently.
+	workers = 16
+	// earlyRate and earlyBurst limit the writes, across all clusters, that do not wait for the pause. In a large rollout a
+	// cluster is Ready again and again between two bundles.
+	earlyRate, earlyBurst = 5, 50
+	// While backlog agents or more are waiting, joins are slower, so joining and arriving are extended up to maxBacklogDelay.
+	backlog, maxBacklogDelay = 10, time.Minute
 )
 
 // Deps is what this controller works with.
@@ -40,10 +48,14 @@ type Deps struct {
 	Deployments fleetv1.BundleDeploymentController
 	Namespaces  core.NamespaceController
 	Clock       clock.PassiveClock
+	// Waiting counts the agents whose ClusterRegistration has no answer yet. It may be nil.
+	Waiting func() int
 }
 
 type handler struct {
 	Deps
+	enqueueAfter func(key string, d time.Duration)
+	early        flowcontrol.PassiveRateLimiter
 	// due is what there is to tell of each cluster, and when; written is when that was last done.
 	due, written sync.Map
 }
@@ -56,13 +68,29 @@ type news struct {
 
 // Register starts the controller with the factories behind deps.
 func Register(ctx context.Context, deps Deps) {
-	h := &handler{Deps: deps}
-	deps.Clusters.OnChange(ctx, handlerName, h.onChange)
-	kube.Watch(ctx, handlerName+"-deployments", h.clusterOf, kube.Debounced(deps.Clusters, 0), deps.Deployments)
+	h := newHandler(deps)
+	// A queue of its own keeps BundleDeployment events and timers from running every other Cluster handler.
+	queue := kube.NewQueue(handlerName, workers, time.Second, time.Minute, h.reconcile)
+	h.enqueueAfter = queue.AddAfter
+	// Handlers run only after all caches have synced, and the queue must wait for that too.
+	start := sync.OnceFunc(func() { go queue.Run(ctx) })
+	deps.Clusters.OnChange(ctx, handlerName, func(key string, c *fleet.Cluster) (*fleet.Cluster, error) {
+		start()
+		queue.Add(key)
+		return c, nil
+	})
+	kube.Watch(ctx, handlerName+"-deployments", h.clusterOf, h, deps.Deployments)
 	// A deployment may be seen before its namespace is, and then concerns nobody.
 	kube.Watch(ctx, handlerName+"-namespaces", h.clusterAt, kube.Debounced(deps.Clusters, 0), deps.Namespaces)
 	kube.Sweep(ctx, kube.SweepInterval, deps.Clusters.Cache().List, deps.Clusters.EnqueueAfter)
 }
+
+func newHandler(deps Deps) *handler {
+	return &handler{Deps: deps, early: flowcontrol.NewTokenBucketPassiveRateLimiterWithClock(earlyRate, earlyBurst, deps.Clock)}
+}
+
+// Enqueue implements relatedresource.Enqueuer.
+func (h *handler) Enqueue(namespace, name string) { h.enqueueAfter(namespace+"/"+name, 0) }
 
 // clusterOf finds the Cluster that a deployment's namespace belongs to, by the namespace's own mark: labels of a deployment
 // may say anything.
@@ -93,27 +121,29 @@ func (h *handler) clusterAt(_, _ string, obj runtime.Object) ([]relatedresource.
 	return []relatedresource.Key{{Namespace: workspace, Name: name}}, nil
 }
 
-func (h *handler) onChange(key string, c *fleet.Cluster) (*fleet.Cluster, error) {
-	if c == nil || c.DeletionTimestamp != nil {
+func (h *handler) reconcile(_ context.Context, key string) error {
+	name := relatedresource.FromString(key)
+	c, err := h.Clusters.Cache().Get(name.Namespace, name.Name)
+	if err != nil || c.DeletionTimestamp != nil {
 		h.written.Delete(key)
 		h.due.Delete(key)
-		return c, nil
+		return kube.IgnoreNotFound(err)
 	}
 	deployments, err := h.observe(c)
 	if err != nil {
-		return c, err
+		return err
 	}
 	counted, now := figuresOf(deployments), h.Clock.Now()
 	counted.health = healthOf(c)
 	if !counted.differ(&c.Status, now) {
 		h.due.Delete(key)
-		return c, nil
+		return nil
 	}
 	if rest := h.rest(key, c, counted, now); rest > 0 {
-		h.Clusters.EnqueueAfter(c.Namespace, c.Name, rest)
-		return c, nil
+		h.enqueueAfter(key, rest)
+		return nil
 	}
-	return c, h.write(key, c, counted, now)
+	return h.write(key, c, counted, now)
 }
 
 // rest is how long what there is to tell of a cluster is kept back. The wait begins anew when the cluster joins, and when
@@ -134,8 +164,14 @@ func (h *handler) rest(key string, c *fleet.Cluster, counted figures, now time.T
 		h.due.Store(key, due)
 	}
 	rest := due.at.Sub(now)
-	if last, ok := h.written.Load(key); ok && counted.underWay() {
-		rest = max(rest, pause-now.Sub(last.(time.Time)))
+	if rest <= 0 && stage != gather && -rest < maxBacklogDelay && h.Waiting != nil && h.Waiting() >= backlog {
+		rest = stage
+	}
+	if last, ok := h.written.Load(key); ok {
+		left := pause - now.Sub(last.(time.Time))
+		if counted.underWay() || rest <= 0 && left > 0 && !h.early.TryAccept() {
+			rest = max(rest, left)
+		}
 	}
 	return rest
 }

@@ -1,6 +1,7 @@
 package clusterstatus
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/util/flowcontrol"
 	clocktesting "k8s.io/utils/clock/testing"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
@@ -32,7 +34,11 @@ func newWorld(t *testing.T) *world {
 		deployments: controllertest.New[*fleet.BundleDeployment, *fleet.BundleDeploymentList]("fleet.cattle.io", "bundledeployments"),
 	}
 	w.clock = clocktesting.NewFakePassiveClock(now)
-	w.handler = &handler{Deps: Deps{Clusters: controllertest.OwnedStatus(t, "clusterstatus", w.clusters), Deployments: w.deployments, Namespaces: namespaces, Clock: w.clock}}
+	w.handler = newHandler(Deps{Clusters: controllertest.OwnedStatus(t, "clusterstatus", w.clusters), Deployments: w.deployments, Namespaces: namespaces, Clock: w.clock})
+	w.enqueueAfter = func(key string, d time.Duration) {
+		namespace, name, _ := strings.Cut(key, "/")
+		w.clusters.EnqueueAfter(namespace, name, d)
+	}
 	namespaces.Add(place(placeC, "c"), place(placeD, "d"))
 	c := &fleet.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: "ws", Name: "c", UID: "uid-c"}, Status: seen()}
 	c.Status.Namespace = placeC
@@ -61,11 +67,8 @@ func (w *world) run(t *testing.T) *fleet.Cluster {
 
 func (w *world) look(t *testing.T) *fleet.Cluster {
 	t.Helper()
-	c, err := w.clusters.Cache().Get("ws", "c")
-	require.NoError(t, err)
-	_, err = w.onChange("ws/c", c)
-	require.NoError(t, err)
-	c, err = w.clusters.Get("ws", "c", metav1.GetOptions{})
+	require.NoError(t, w.reconcile(t.Context(), "ws/c"))
+	c, err := w.clusters.Get("ws", "c", metav1.GetOptions{})
 	require.NoError(t, err)
 	return c
 }
@@ -77,6 +80,21 @@ func TestTheStatusIsWrittenOnce(t *testing.T) {
 	assert.Len(t, w.clusters.Writes(), 1)
 	w.run(t)
 	assert.Empty(t, w.clusters.Writes(), "nothing changed")
+}
+
+func TestABusyHubPausesBetweenTwoWritesOfAReadyCluster(t *testing.T) {
+	w := newWorld(t)
+	w.run(t)
+	w.clusters.Sync()
+	w.deployments.Add(deployment("b", "v1", true, nil))
+	assert.Equal(t, "2/2", w.run(t).Status.Display.ReadyBundles, "an idle hub does not pause")
+	w.clusters.Sync()
+
+	w.early = flowcontrol.NewFakeNeverRateLimiter()
+	w.deployments.Add(deployment("c", "v1", true, nil))
+	assert.Equal(t, "2/2", w.run(t).Status.Display.ReadyBundles)
+	w.clock.SetTime(w.clock.Now().Add(pause - gather))
+	assert.Equal(t, "3/3", w.look(t).Status.Display.ReadyBundles)
 }
 
 // An agent may write its cluster's status.
@@ -153,6 +171,20 @@ func TestAClusterThatJoinsIsLeftAloneForAWhile(t *testing.T) {
 	assert.True(t, ok)
 	assert.Equal(t, joining, after)
 	w.clock.SetTime(w.clock.Now().Add(joining))
+	assert.Equal(t, "WaitCheckIn", w.look(t).Status.Display.State)
+}
+
+func TestAJoinBacklogDelaysWaitCheckInForALimitedTime(t *testing.T) {
+	w := newWorld(t)
+	w.Waiting = func() int { return backlog }
+	c := w.clusters.Live("ws", "c").DeepCopy()
+	c.Status.Agent = fleet.AgentStatus{}
+	w.clusters.Add(c)
+	w.look(t)
+	w.clock.SetTime(w.clock.Now().Add(joining))
+	w.look(t)
+	assert.Empty(t, w.clusters.Writes())
+	w.clock.SetTime(w.clock.Now().Add(maxBacklogDelay))
 	assert.Equal(t, "WaitCheckIn", w.look(t).Status.Display.State)
 }
 
