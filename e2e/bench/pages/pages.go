@@ -75,7 +75,7 @@ func render(repo fs.FS) (map[string]string, error) {
 		return nil, err
 	}
 	files := map[string]string{resultsPage: results}
-	return files, nil
+	return files, addSizing(repo, files)
 }
 
 // sections write the generated parts of a page, by the name of their markers.
