@@ -74,8 +74,9 @@ func TestFindingsAreMergedAndRanked(t *testing.T) {
 	r.GitRepo(parse[fleet.GitRepo](t, `{metadata: {name: b, namespace: ws}, spec: {helmSecretName: helm}}`), false)
 	r.Cluster(parse[fleet.Cluster](t, `spec: {kubeConfigSecret: k}`), errors.New("exec plugin"), time.Now())
 	r.Shard("Bundle", parse[fleet.Bundle](t, `metadata: {labels: {fleet.cattle.io/shard-ref: a}}`), false)
-	require.Equal(t, []string{"KubeconfigRejected", "ShardIgnored", "ClusterOffline", "FleetYAMLNotChecked", "SecretPermission"}, reasons(r))
-	assert.Equal(t, []string{"GitRepo ws/a", "GitRepo ws/b"}, r.Findings[4].Objects)
+	require.Equal(t, []string{"KubeconfigRejected", "ShardIgnored", "ClusterOffline", "FleetYAMLNotChecked", "HelmCredentialsNotSent", "SecretPermission"}, reasons(r))
+	assert.Equal(t, []string{"GitRepo ws/b"}, r.Findings[4].Objects)
+	assert.Equal(t, []string{"GitRepo ws/a", "GitRepo ws/b"}, r.Findings[5].Objects)
 }
 
 func TestHub(t *testing.T) {

@@ -67,6 +67,9 @@ func (r *Report) GitRepo(repo *fleet.GitRepo, filesChecked bool) {
 	if s := repo.Spec; s.ClientSecretName != "" || s.HelmSecretName != "" || s.HelmSecretNameForPaths != "" {
 		r.Add(Warning, "SecretPermission", object, "Syncing continues, but changing the URL, TLS settings or Secret requires the verb get or use on that Secret, which Rancher's workspace roles lack")
 	}
+	if s := repo.Spec; (s.HelmSecretName != "" || s.HelmSecretNameForPaths != "") && s.HelmRepoURLRegex == "" {
+		r.Add(Warning, "HelmCredentialsNotSent", object, "Without spec.helmRepoURLRegex, Helm credentials are sent to no repository; upstream before 0.16 sent them to all. Set it to match your private repositories")
+	}
 	if !filesChecked {
 		r.Add(Warning, "FleetYAMLNotChecked", object, "A fleet.yaml with `targets` or `imageScans` fails at the next sync. The hub does not store these files: pass your checkouts as arguments")
 	}
