@@ -54,11 +54,11 @@ garbageCollectionInterval: 15m
 
 # Image of the agent.
 image:
-  # Ignored.
-  os: windows,linux
   repository: rancher/fleet-agent
   tag: dev
   imagePullPolicy: IfNotPresent
+  # Ignored.
+  os: windows,linux
 
 global:
   cattle:

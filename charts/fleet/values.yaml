@@ -221,11 +221,10 @@ controller:
       bundledeployment: "50"
       cluster: "50"
       clustergroup: "50"
-      # Not used yet.
-      imagescan: "50"
-      # Not used yet.
       schedule: "50"
       content: "50"
+      # Ignored, because ImageScan is not supported.
+      imagescan: "50"
 
 # The agents on registered clusters.
 agent:

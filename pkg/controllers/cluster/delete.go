@@ -227,11 +227,11 @@ func decideDeletion(in deletion) deletionStep {
 		}
 	}
 	if n := len(f.registrations); n > 0 {
-		f.waiting = fmt.Sprintf("%d ClusterRegistrations of the cluster are being deleted", n)
+		f.waiting = fmt.Sprintf("deleting the cluster's ClusterRegistrations (%d left)", n)
 		return f
 	}
 	if n := len(in.accounts); n > 0 {
-		f.waiting = fmt.Sprintf("%d request accounts of the cluster are being revoked", n)
+		f.waiting = fmt.Sprintf("revoking the cluster's request accounts (%d left)", n)
 		return f
 	}
 	f.done = true

@@ -165,12 +165,12 @@ func TestLeavingTakesCredentialsFirst(t *testing.T) {
 
 	f := decideDeletion(deletion{cluster: c, registrations: []*fleet.ClusterRegistration{going, staying}, namespace: namespace(ownedBy(edgeUID))})
 	assert.Equal(t, []*fleet.ClusterRegistration{staying}, f.registrations)
-	assert.Contains(t, f.waiting, "1 ClusterRegistrations")
+	assert.Contains(t, f.waiting, "ClusterRegistrations (1 left)")
 	assert.False(t, f.done)
 	assert.Empty(t, f.places)
 
 	f = decideDeletion(deletion{cluster: c, accounts: []*corev1.ServiceAccount{account("a")}, namespace: namespace(ownedBy(edgeUID))})
-	assert.Contains(t, f.waiting, "1 request accounts")
+	assert.Contains(t, f.waiting, "request accounts (1 left)")
 	assert.False(t, f.done)
 	assert.Empty(t, f.places)
 }
@@ -310,7 +310,7 @@ func TestARemovalEndsAndSaysWhatStayed(t *testing.T) {
 	reason, message := h.processed(t)
 	assert.Equal(t, "RemovalIncomplete", reason)
 	assert.Contains(t, message, "1 bundles (db)")
-	assert.Contains(t, message, "being revoked", "what it waits for now is said too")
+	assert.Contains(t, message, "revoking the cluster's request accounts", "what it waits for now is said too")
 
 	h.accounts.Remove(hubNames().Agents, "request-1-account")
 	require.NoError(t, h.look(t))

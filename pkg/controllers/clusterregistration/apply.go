@@ -89,7 +89,7 @@ func (h *handler) applyGrant(s *state, objs []runtime.Object) error {
 	case errors.Is(err, desired.Keep):
 		return err
 	case errors.Is(err, errForeignCredential):
-		s.decision = refused(s.cluster, registration.ReasonCredentialConflict, "%s; the agent asks again with a random of its own by itself", err)
+		s.decision = refused(s.cluster, registration.ReasonCredentialConflict, "%s; the agent retries automatically with a new spec.clientRandom", err)
 	case errors.Is(err, satoken.ErrTokenPending):
 		s.pending = true // the event of its Secret requeues it
 	case err != nil:

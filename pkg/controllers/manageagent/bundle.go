@@ -133,8 +133,8 @@ func (h *handler) revert(f facts, want *fleet.Bundle, foreign bool) (bool, error
 		return false, fmt.Errorf("reverting it: %w", err)
 	}
 	if agentbundle.Digest(stored.Spec) != agentbundle.Digest(want.Spec) {
-		return false, errors.New("it is not stored as it was sent: a mutating webhook changes Bundles, " +
-			"or the chart fleet-crd is of another version than the hub")
+		return false, errors.New("the stored Bundle differs from the one that was sent: a mutating webhook changes Bundles, " +
+			"or the fleet-crd chart has a different version than the hub")
 	}
 	return true, nil // its event goes on with it
 }

@@ -20,7 +20,7 @@ func safely(what string, do func() error) (err error) {
 			said := safetext.Printable(fmt.Sprint(r), maxPanic)
 			what = safetext.Printable(what, maxPanic)
 			logrus.Errorf("panic, %s: %s\n%s", what, said, debug.Stack())
-			err = fmt.Errorf("%s: handling it ended in a panic, which is a fault of Helm or of this agent: %s", what, said)
+			err = fmt.Errorf("%s: panic (a bug in Helm or the agent): %s", what, said)
 		}
 	}()
 	return do()
