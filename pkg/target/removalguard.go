@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -16,6 +17,18 @@ import (
 const ConfirmRemovalAnnotation = fleet.FleetLabelPrefix + "confirm-removal"
 
 const maxListedRemovals = 8
+
+// recentRemovalsFormat is part of a stored message, from which RecentRemovals reads the count after a restart.
+const recentRemovalsFormat = " in addition to %d recent removal(s)"
+
+// RecentRemovals returns the argument removed of the CheckRemovals call that produced a message.
+func RecentRemovals(message string) int {
+	prefix, _, _ := strings.Cut(recentRemovalsFormat, "%")
+	_, rest, _ := strings.Cut(message, prefix)
+	number, _, _ := strings.Cut(rest, " ")
+	count, _ := strconv.Atoi(number) // zero if the message names none
+	return count
+}
 
 // CheckRemovals returns an error if the verdict uninstalls a bundle from more of its deployed clusters than maxRemoved
 // allows, unless a user confirmed exactly those removals. hubLimit applies to a bundle without its own limit. removed
@@ -54,7 +67,7 @@ func CheckRemovals(bundle *fleet.Bundle, hubLimit *intstr.IntOrString, verdict V
 	}
 	earlier := ""
 	if removed > 0 {
-		earlier = fmt.Sprintf(" in addition to %d recent removal(s)", removed)
+		earlier = fmt.Sprintf(recentRemovalsFormat, removed)
 	}
 	return fmt.Errorf("the bundle would be uninstalled from %d of %d clusters%s, but maxRemoved allows %d. Restore the targeting, or confirm with "+
 		"`kubectl annotate --overwrite -n %s bundles.fleet.cattle.io %s %s=%s`. Clusters: %s",

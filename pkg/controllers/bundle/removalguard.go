@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/target"
 )
 
@@ -27,6 +29,10 @@ func (h *handler) guardRemovals(in *input) (verdict target.Verdict, paused error
 	verdict.Remove = slices.DeleteFunc(verdict.Remove, func(r target.Removal) bool { return h.isLeaving(r.Deployment) })
 	key := in.bundle.Namespace + "/" + in.bundle.Name
 	recent := h.state.bundles.get(key).removals
+	ready := conditions.GetCondition(in.bundle.Status.Conditions, fleet.BundleConditionReady)
+	if recent == (recentRemovals{}) && ready != nil && ready.Reason == reasonRemovalPaused {
+		recent = recentRemovals{count: target.RecentRemovals(ready.Message), paused: true} // a restart must not end a pause
+	}
 	if !recent.paused && h.Clock.Since(recent.last) > removalWindow {
 		recent.count = 0
 	}
