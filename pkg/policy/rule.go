@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+
+	"github.com/rancher/fleet/pkg/safetext"
 )
 
 // nameRule is the default and the allowed values of a field that holds a name. An empty list allows every name.
@@ -39,18 +41,15 @@ func (r *patternRule) add(source string, exprs []string, anchored bool) {
 	}
 }
 
-var (
-	urlCredentials = regexp.MustCompile(`://[^/]*@`)
-	// parentSegment finds a ".." in a path. Servers resolve it, which would lead out of the prefix that a pattern allows.
-	parentSegment = regexp.MustCompile(`(?i)(/|%2f)(\.|%2e){2}(/|%2f|$)`)
-)
+// parentSegment finds a ".." in a path. Servers resolve it, which would lead out of the prefix that a pattern allows.
+var parentSegment = regexp.MustCompile(`(?i)(/|%2f)(\.|%2e){2}(/|%2f|$)`)
 
 // check lets an invalid pattern match nothing, so that a typo neither lifts the rule nor disables the other patterns.
 func (r patternRule) check(field, value string) error {
 	if value == "" || len(r) == 0 {
 		return nil
 	}
-	redacted := urlCredentials.ReplaceAllString(value, "://***@")
+	redacted := safetext.ReplaceURLCredentials(value, "***@")
 	if parentSegment.MatchString(value) {
 		return fmt.Errorf(`disallowed %s %s: write its path without ".."`, field, redacted)
 	}

@@ -2,10 +2,16 @@ package safetext
 
 import "regexp"
 
-// urlCredentials also matches a password with an unescaped slash, but not the port in HOST:5000/chart@sha256:DIGEST.
-var urlCredentials = regexp.MustCompile(`://(?:[^/\s":]*:\d*[^\d/\s"][^\s"]*|[^/\s"]+)@`)
+// urlCredentials also matches a password with an unescaped slash. Its group is set for HOST:5000/chart@sha256:DIGEST,
+// which has no credentials.
+var urlCredentials = regexp.MustCompile(`://(?:([^/\s":@]*:\d+/[^\s"@]*@sha\d+:)|[^/\s":]*:[^\s"]*@|[^/\s"]+@)`)
 
 // ReplaceURLCredentials replaces USER:PASSWORD@ in every URL of a text, valid or not.
 func ReplaceURLCredentials(text, with string) string {
-	return urlCredentials.ReplaceAllLiteralString(text, "://"+with)
+	return urlCredentials.ReplaceAllStringFunc(text, func(match string) string {
+		if urlCredentials.FindStringSubmatch(match)[1] != "" {
+			return match
+		}
+		return "://" + with
+	})
 }
