@@ -67,6 +67,9 @@ func stagedVersion(bd *fleet.BundleDeployment) *fleet.BundleDeployment {
 func (r *Reconciler) visitPending(ctx context.Context, other *pass, pruning string, visit func(helmdeployer.Job, error)) error {
 	session, bd := other.session, other.bd
 	unavailable := helmdeployer.Job{Name: bd.Name, Options: bd.Spec.Options}
+	if other.staged {
+		pruning += "/staged" // a marker of its own, which the preview of the pending version does not reset
+	}
 	done, ok := r.Quarantine.BeginPreview(pruning, bd.Name, bd.Spec.DeploymentID)
 	if !ok {
 		visit(unavailable, errors.New("it may have crashed the agent"))
