@@ -223,7 +223,7 @@ controller:
       clustergroup: "50"
       schedule: "50"
       content: "50"
-      # Ignored, because ImageScan is not supported.
+      # Not used yet: ImageScan is not supported.
       imagescan: "50"
 
 # The agents on registered clusters.
