@@ -18,6 +18,7 @@ import (
 	"github.com/rancher/fleet/e2e/count"
 	"github.com/rancher/fleet/e2e/proc"
 	"github.com/rancher/fleet/e2e/shim"
+	"github.com/rancher/fleet/e2e/stage"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/names"
 )
@@ -203,12 +204,30 @@ func (a *agent) run(t *testing.T, rows []agentRow) {
 		a.said(t, from, "Registered as cluster "+a.workspace)
 		a.said(t, from, "there is no Secret "+names.AgentBootstrapSecret)
 		t.Logf("%s: named and healed", r.name)
+		if n == 0 {
+			a.awaitOwnBundle(t)
+		}
 	}
 	_, err := a.AwaitConnected(until(t), a.workspace, names.RegisteredCluster(a.clientID))
 	require.NoError(t, err)
 	if !full() {
 		t.Logf("reduced: requests of %q counted for %s, of the other rows until they heal; FLEET_TEST_FULL=1 counts all for that long", rows[0].name, window)
 	}
+}
+
+// awaitOwnBundle waits until the agent has applied its own bundle, whose requests would otherwise count for a later row.
+func (a *agent) awaitOwnBundle(t *testing.T) {
+	t.Helper()
+	cluster, err := a.AwaitConnected(until(t), a.workspace, names.RegisteredCluster(a.clientID))
+	require.NoError(t, err)
+	await(t, "the agent's bundle to be applied", func(ctx context.Context) (bool, string, error) {
+		list, err := stage.List[fleet.BundleDeployment](ctx, a.Hub, fleet.SchemeGroupVersion.WithResource("bundledeployments"), cluster.Status.Namespace)
+		if err != nil || len(list) != 1 {
+			return false, fmt.Sprintf("%d BundleDeployments", len(list)), err
+		}
+		applied := list[0].Status.AppliedDeploymentID
+		return applied != "" && applied == list[0].Spec.DeploymentID, stage.Conditions(list[0].Status.Conditions), nil
+	})
 }
 
 // empty takes from an agent what it has, and waits until it knows that.
