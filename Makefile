@@ -4,6 +4,7 @@ PREFIX ?= $(HOME)/.local
 .PHONY: build install test test-unit test-integration test-e2e test-full lint generate ci demo package push help
 
 build: ## Build bin/fleet
+	@bash package/settings.sh
 	scripts/build
 
 install: build ## Install the binary in PREFIX/bin and the charts in PREFIX/share/fleet/charts
