@@ -9,7 +9,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 75
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v5
         with:
@@ -24,6 +24,11 @@ jobs:
             .lab/bin/etcd*
             .lab/bin/kube-*
           key: lab-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('e2e/kube/**') }}
+      # .ci/install-tools needs micromamba for Helm 4, and root for Prometheus. Without them, their tests are skipped.
+      - uses: mamba-org/setup-micromamba@v2
+      - run: sudo apt-get update -q && sudo apt-get install -y -q prometheus
+      - name: Allow the user namespaces that Chromium's sandbox needs
+        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
       - run: scripts/lint apis-minimum
       - if: failure()
