@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"reflect"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -33,21 +32,25 @@ func TestEveryFieldAndConditionHasOneOwner(t *testing.T) {
 	assert.ElementsMatch(t, parts, owned)
 }
 
-func TestEveryWriterIsDeclared(t *testing.T) {
+func TestEveryWriterIsDeclaredAndChecked(t *testing.T) {
 	for _, match := range search(t, "../controllers/*/*.go", `(?ms)^package (\w+)$.*(kube\.ClusterStatus\b|Clusters\.UpdateStatus)`) {
 		assert.Contains(t, Cluster, match[1])
+		search(t, "../controllers/"+match[1]+"/*_test.go", `OwnedStatus\(t, "`+match[1]+`"`)
 	}
 }
 
-// search returns the matches of a pattern in source files other than tests.
+// search returns the matches of a pattern in source files, and fails if there is none. It skips tests unless glob names them.
 func search(t *testing.T, glob, pattern string) (matches [][]string) {
 	files, err := filepath.Glob(glob)
 	require.NoError(t, err)
-	for _, file := range slices.DeleteFunc(files, func(file string) bool { return strings.HasSuffix(file, "_test.go") }) {
+	for _, file := range files {
+		if strings.HasSuffix(file, "_test.go") != strings.HasSuffix(glob, "_test.go") {
+			continue
+		}
 		source, err := os.ReadFile(file)
 		require.NoError(t, err)
 		matches = append(matches, regexp.MustCompile(pattern).FindAllStringSubmatch(string(source), -1)...)
 	}
-	require.NotEmpty(t, matches)
+	require.NotEmpty(t, matches, "no %s in %s", pattern, glob)
 	return matches
 }
