@@ -177,7 +177,7 @@ func (h *handler) rest(key string, c *fleet.Cluster, counted figures, now time.T
 }
 
 func (h *handler) write(key string, c *fleet.Cluster, counted figures, now time.Time) error {
-	_, err := kube.UpdateStatus(h.Clusters, c.Namespace, c.Name, kube.ClusterStatus, func(s *fleet.ClusterStatus) {
+	_, err := kube.UpdateStatusOf(h.Clusters, c, kube.ClusterStatus, func(s *fleet.ClusterStatus) {
 		counted.into(s, now)
 	})
 	if err != nil {

@@ -245,7 +245,7 @@ func (h *handler) apply(e evidence, v verdict) error {
 		return err
 	}
 	e.cluster = cluster
-	_, err = kube.UpdateStatus(h.Clusters, e.cluster.Namespace, e.cluster.Name, kube.ClusterStatus,
+	_, err = kube.UpdateStatusOf(h.Clusters, e.cluster, kube.ClusterStatus,
 		func(status *fleet.ClusterStatus) { report(status, e, v) })
 	if err != nil {
 		return err

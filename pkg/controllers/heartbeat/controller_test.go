@@ -47,6 +47,21 @@ func TestTheFirstHeartbeatRegistersTheCluster(t *testing.T) {
 	}
 }
 
+func TestAHeartbeatDoesNotRegisterARecreatedCluster(t *testing.T) {
+	h, _ := joined(t)
+	h.registrations.Fail = func(string, string) error { // runs after the Cluster was read and before its status is written
+		recreated := newCluster()
+		recreated.UID = "uid-of-recreated"
+		h.clusters.Add(recreated)
+		return nil
+	}
+
+	h.beat(t, time.Second, "a")
+
+	require.EqualValues(t, "uid-of-recreated", h.cluster().UID)
+	assert.Empty(t, h.cluster().Status.Conditions)
+}
+
 // N: no handler does work for a heartbeat.
 func TestAHeartbeatThatChangesNothingCostsNothing(t *testing.T) {
 	h, _ := joined(t)

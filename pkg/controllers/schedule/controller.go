@@ -90,7 +90,7 @@ func (h *handler) reconcile(_ context.Context, namespace string) error {
 }
 
 func (h *handler) updateCluster(c *fleet.Cluster, scheduled, open bool) error {
-	_, err := kube.UpdateStatus(h.Clusters, c.Namespace, c.Name, kube.ClusterStatus, func(s *fleet.ClusterStatus) {
+	_, err := kube.UpdateStatusOf(h.Clusters, c, kube.ClusterStatus, func(s *fleet.ClusterStatus) {
 		s.Scheduled, s.ActiveSchedule = scheduled, open
 	})
 	return err
