@@ -189,7 +189,7 @@ func (c *ControlPlane) start(ctx context.Context, spec proc.Spec) error {
 		return fmt.Errorf("%s of %s is already running", spec.Name, c.Name)
 	}
 	spec.Log, spec.Detached = c.Log(spec.Name), c.state.Detached
-	if c.state.StartedBy == ByTest {
+	if c.state.StartedBy == ByTest || c.state.StartedBy == ByE2E {
 		// Tests run many control planes on few cores, where one thread each saves a fifth of the CPU time. Benchmarks keep
 		// the defaults.
 		spec.Env = append(spec.Env, lessCollecting, "GOMAXPROCS=1")

@@ -17,7 +17,7 @@ type Status struct {
 	Version string
 	URL     string
 	Created time.Time
-	// StartedBy is ByLab, ByDemo or ByTest.
+	// StartedBy is ByLab, ByDemo, ByE2E or ByTest.
 	StartedBy string
 	// Detached ones outlive the process that started them.
 	Detached bool

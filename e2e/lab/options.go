@@ -47,6 +47,7 @@ type Options struct {
 const (
 	ByLab  = "scripts/lab"
 	ByDemo = "scripts/demo"
+	ByE2E  = "scripts/e2e"
 	ByTest = "a test"
 )
 

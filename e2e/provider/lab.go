@@ -16,7 +16,7 @@ import (
 const (
 	labName = "lab"
 	// startedBy tells the clusters of a run from those of a person.
-	startedBy = "scripts/e2e"
+	startedBy = lab.ByE2E
 )
 
 type labProvider struct{}

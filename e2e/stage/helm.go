@@ -11,8 +11,8 @@ import (
 	"helm.sh/helm/v3/pkg/action"
 	"helm.sh/helm/v3/pkg/chart/loader"
 	"helm.sh/helm/v3/pkg/storage/driver"
-	"k8s.io/cli-runtime/pkg/genericclioptions"
-	"k8s.io/client-go/rest"
+
+	"github.com/rancher/fleet/pkg/kube/userclient"
 )
 
 // Install installs a chart of the repository, or upgrades the release, with the real Helm. It does not wait for pods:
@@ -38,16 +38,18 @@ func (s *Stage) install(ctx context.Context, cluster *Cluster, chart, release, n
 	if err != nil {
 		return fmt.Errorf("chart %s: %w", chart, err)
 	}
+	// Helm's OpenAPI validation parses the server's schema for each object, only to find that it can be left to the server.
 	if _, err := cfg.Releases.Last(release); errors.Is(err, driver.ErrReleaseNotFound) {
 		install := action.NewInstall(cfg)
 		install.ReleaseName, install.Namespace, install.CreateNamespace = release, namespace, true
+		install.DisableOpenAPIValidation = true
 		if _, err := install.RunWithContext(ctx, loaded, values); err != nil {
 			return fmt.Errorf("installing chart %s on %s: %w", chart, cluster.Name, err)
 		}
 		return nil
 	}
 	upgrade := action.NewUpgrade(cfg)
-	upgrade.Namespace, upgrade.ResetValues = namespace, true
+	upgrade.Namespace, upgrade.ResetValues, upgrade.DisableOpenAPIValidation = namespace, true, true
 	if _, err := upgrade.RunWithContext(ctx, release, loaded, values); err != nil {
 		return fmt.Errorf("upgrading chart %s on %s: %w", chart, cluster.Name, err)
 	}
@@ -55,12 +57,17 @@ func (s *Stage) install(ctx context.Context, cluster *Cluster, chart, release, n
 }
 
 func helmConfig(cluster *Cluster, namespace string) (*action.Configuration, error) {
-	flags := genericclioptions.NewConfigFlags(false)
-	kubeconfig := cluster.Kubeconfig()
-	flags.KubeConfig, flags.Namespace = &kubeconfig, &namespace
-	flags.WrapConfigFn = func(c *rest.Config) *rest.Config { c.QPS = -1; return c }
+	config, err := cluster.RESTConfig()
+	if err != nil {
+		return nil, err
+	}
+	config.QPS = -1
+	client, err := userclient.New(config)
+	if err != nil {
+		return nil, err
+	}
 	cfg := &action.Configuration{}
-	if err := cfg.Init(flags, namespace, "secret", func(string, ...any) {}); err != nil {
+	if err := cfg.Init(client.RESTClientGetter(namespace), namespace, "secret", func(string, ...any) {}); err != nil {
 		return nil, fmt.Errorf("Helm on %s: %w", cluster.Name, err)
 	}
 	return cfg, nil

@@ -70,6 +70,10 @@ func (c *Cluster) Snapshot(ctx context.Context) (Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
+	return c.list(ctx, kinds)
+}
+
+func (c *Cluster) list(ctx context.Context, kinds map[schema.GroupVersionResource]string) (Snapshot, error) {
 	cfg := rest.CopyConfig(c.Config)
 	cfg.WarningHandler = rest.NoWarnings{} // all kinds are listed, those among them that will go one day
 	client, err := metadata.NewForConfig(cfg)

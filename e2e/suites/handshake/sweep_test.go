@@ -120,7 +120,11 @@ func (s *sweep) awaitImage(t *testing.T) {
 	t.Helper()
 	var last image
 	var since time.Time
-	require.NoError(t, stage.AwaitEvery(until(t), betweenLooks, "the objects of an undisturbed handshake", func(ctx context.Context) (bool, string, error) {
+	pause := betweenLooks
+	if s.want == nil {
+		pause = heartbeatLength / 3 // the first image takes two heartbeats in any case
+	}
+	require.NoError(t, stage.AwaitEvery(until(t), pause, "the objects of an undisturbed handshake", func(ctx context.Context) (bool, string, error) {
 		now, seen, err := s.look(ctx)
 		if err != nil {
 			return false, "", err
