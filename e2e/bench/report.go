@@ -38,8 +38,8 @@ func Warning(others float64) string {
 		others, QuietMachine)
 }
 
-// Table begins a table.
-func Table(out io.Writer, columns ...string) {
+// TableHeader begins a table.
+func TableHeader(out io.Writer, columns ...string) {
 	Row(out, columns...)
 	fmt.Fprintln(out, strings.Repeat("|---", len(columns))+"|")
 }

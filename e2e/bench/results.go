@@ -63,7 +63,7 @@ func Compare[R Report](benchmark string, content []byte) (Comparison, error) {
 
 // ResultsTable writes one row for each result.
 func ResultsTable(out io.Writer, comparisons ...Comparison) {
-	Table(out, "benchmark", "measure", "result", "baseline", "target", "verdict")
+	TableHeader(out, "benchmark", "measure", "result", "baseline", "target", "verdict")
 	for _, c := range comparisons {
 		for _, r := range c.Results {
 			var baseline, target, verdict string
@@ -80,7 +80,7 @@ func ResultsTable(out io.Writer, comparisons ...Comparison) {
 
 // MethodTable writes how each benchmark was run.
 func MethodTable(out io.Writer, comparisons ...Comparison) {
-	Table(out, "benchmark", "command", "date", "commit", "baseline", "machine", "other load, cores")
+	TableHeader(out, "benchmark", "command", "date", "commit", "baseline", "machine", "other load, cores")
 	for _, c := range comparisons {
 		most := spreadOver(slices.Concat(c.Results, c.Baseline), func(r Result) float64 { return r.OtherLoad }).Max
 		load := Number(most)

@@ -113,7 +113,7 @@ func costTable(out io.Writer, report fanout.ReadyReport) {
 	for _, clusters := range projected {
 		columns = append(columns, "*"+grouped(clusters)+" (extrapolated)*")
 	}
-	bench.Table(out, columns...)
+	bench.TableHeader(out, columns...)
 	for _, c := range costs {
 		s, cells := c.measured(report), []string{c.name}
 		for _, p := range s {
