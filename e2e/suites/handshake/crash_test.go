@@ -3,6 +3,8 @@ package handshake
 import (
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/rancher/fleet/e2e/lab"
 )
 
@@ -32,6 +34,9 @@ func TestALocalRegistrationThatWasKilledAtAnyWriteEndsAsIfItWasNot(t *testing.T)
 	b := newBed(t, hub, hub, nil)
 	b.bootstrapInto(t, "-", "")
 	b.started(t)
+	// A create that is in flight when the controller is killed could restore what forgetStart deletes.
+	_, err := b.Hub.Settled(until(t), stillness)
+	require.NoError(t, err)
 	b.forgetStart(t)
 	newSweep(t, b, local{}).all(t)
 }
