@@ -27,6 +27,11 @@ func WithAPIServerArgs(args ...string) Option {
 	return func(o *Options) { o.APIServerArgs = append(o.APIServerArgs, args...) }
 }
 
+// WithControllerManagerArgs adds flags to the controller manager.
+func WithControllerManagerArgs(args ...string) Option {
+	return func(o *Options) { o.ControllerManagerArgs = append(o.ControllerManagerArgs, args...) }
+}
+
 // WithNodes gives the control plane real nodes. The test calls NeedNodes before.
 func WithNodes(count int) Option { return func(o *Options) { o.Nodes = count } }
 

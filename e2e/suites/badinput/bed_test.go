@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/rancher/fleet/e2e/lab"
 	"github.com/rancher/fleet/e2e/proc"
 	"github.com/rancher/fleet/e2e/shim"
 	"github.com/rancher/fleet/e2e/stage"
@@ -36,11 +37,15 @@ var (
 func ofTheBed(t *testing.T) *bed {
 	t.Helper()
 	b := theBed.Of(t, func() *bed {
-		s, edge := stage.HubAndEdge(t)
+		// Deleting one namespace takes hundreds of requests. With ten workers, the namespaces of deleted Clusters starve the tests.
+		planes := stage.SharedClusters(t,
+			stage.Audited("hub", lab.WithControllerManagerArgs("--concurrent-namespace-syncs=1")), stage.Audited("edge"))
+		s, err := stage.NewForSuite(planes[0].ControlPlane)
+		require.NoError(t, err)
 		s.Env = election
 		front, err := shim.NewTLS(s.HubURL, s.HubCA) // as long as the tests run
 		require.NoError(t, err)
-		b := &bed{Stage: s, edge: edge, front: front}
+		b := &bed{Stage: s, edge: planes[1], front: front}
 		s.HubURL, s.HubCA = front.URL(), front.CA()
 		require.NoError(t, s.InstallHub(until(t), b.values(nil)))
 		b.controller, err = s.StartController(until(t))

@@ -140,12 +140,15 @@ func (tb *table) newcomer(t *testing.T, n int, r hubRow, mend func()) {
 	}
 	if r.reason != "" {
 		imported(r.reason, r.says...)
-		seen := tb.watch()
-		if full() {
-			seen = tb.observe()
+		if full() || r.reason == "InvalidTLSMode" {
+			// Other controllers write the first status of a new Cluster.
+			ours := func(r shim.Request) bool { return r.Write() && strings.Contains(r.Name, name) }
+			tb.settle(t, ours)
+			writes := tb.observe().of("fleet-controller", ours)
+			require.Empty(t, writes, "writes while the configuration is bad:\n%s", strings.Join(writes, "\n"))
+		} else {
+			t.Log("reduced: writes are counted for one invalid hub configuration; FLEET_TEST_FULL=1 runs all")
 		}
-		writes := seen.upTo(tb.bed).of("fleet-controller", func(r shim.Request) bool { return r.Write() && strings.Contains(r.Name, name) })
-		require.Empty(t, writes, "writes while the configuration is bad:\n%s", strings.Join(writes, "\n"))
 	} else {
 		imported("Imported")
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -47,7 +49,9 @@ func TestADeletedClusterLeavesNothingAndItsNameStartsAgain(t *testing.T) {
 		if round%2 == 0 {
 			y.awaitGone(t, before)
 		} // else the next life begins while the last one is still ending
-		require.Empty(t, stage.Lines(downstream.Without(snapshot(t, y.edge))), "objects that went on the cluster")
+		now := snapshot(t, y.edge)
+		gone := slices.DeleteFunc(downstream.Without(now), func(key stage.Key) bool { return prunedRevision(key, now) })
+		require.Empty(t, stage.Lines(gone), "objects that went on the cluster")
 	}
 
 	// In the last round no agent runs any more, and the API server of their cluster is down.
@@ -59,6 +63,21 @@ func TestADeletedClusterLeavesNothingAndItsNameStartsAgain(t *testing.T) {
 	y.die(t, all, dead)
 	y.awaitGone(t, before)
 	require.NoError(t, y.edge.StartAPIServer(until(t, patience)))
+}
+
+// prunedRevision reports whether key is a Helm revision that a later one has replaced. Agents keep a limited history.
+func prunedRevision(key stage.Key, now stage.Snapshot) bool {
+	if !recordOfHelm(key) {
+		return false
+	}
+	release := key.Name[:strings.LastIndex(key.Name, ".v")+len(".v")]
+	revision, _ := strconv.Atoi(strings.TrimPrefix(key.Name, release))
+	for other := range now {
+		if later, err := strconv.Atoi(strings.TrimPrefix(other.Name, release)); err == nil && other.Namespace == key.Namespace && later > revision {
+			return true
+		}
+	}
+	return false
 }
 
 // importedLife is a cluster that the hub imports.

@@ -87,6 +87,9 @@ func (y *yard) firstNamesake(t *testing.T, asked *applicant) *earlier {
 	asked.ask(t)
 	secret, err := asked.AwaitCredential(until(t, patience))
 	require.NoError(t, err)
+	// The credential is written before the status. A hub that stops in between treats the registration as pending.
+	_, err = asked.AwaitGrant(until(t, patience))
+	require.NoError(t, err)
 	cluster, namespace := y.namesake(t)
 	hub, err := y.Hub.AsToken("earlier", string(secret.Data["token"]))
 	require.NoError(t, err)
