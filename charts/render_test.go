@@ -3,6 +3,7 @@ package charts
 import (
 	"bufio"
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -144,18 +146,46 @@ func decode(files map[string]string) (rendered, error) {
 			if err != nil {
 				return r, fmt.Errorf("%s: %w", file, err)
 			}
-			if isBlank(document) {
-				continue
-			}
-			object, _, err := strict.Decode(document, nil, nil)
+			object, err := decodeDocument(document)
 			if err != nil {
 				return r, fmt.Errorf("%s: %w\n%s", file, err, document)
 			}
-			r.objects = append(r.objects, object)
+			if object != nil {
+				r.objects = append(r.objects, object.DeepCopyObject())
+			}
 		}
 	}
 	return r, nil
 }
+
+// memoize caches a function by its input. Most documents are the same in hundreds of renderings.
+func memoize[V any](f func([]byte) (V, error)) func([]byte) (V, error) {
+	var mu sync.Mutex
+	results := map[string]V{}
+	return func(input []byte) (V, error) {
+		mu.Lock()
+		defer mu.Unlock()
+		if result, ok := results[string(input)]; ok {
+			return result, nil
+		}
+		result, err := f(input)
+		if err == nil {
+			results[string(input)] = result
+		}
+		return result, err
+	}
+}
+
+var jsonToYAML = memoize(yaml.JSONToYAML)
+
+// decodeDocument returns nil for an empty document. Callers must not modify the object.
+var decodeDocument = memoize(func(document []byte) (runtime.Object, error) {
+	if isBlank(document) {
+		return nil, nil
+	}
+	object, _, err := strict.Decode(document, nil, nil)
+	return object, err
+})
 
 func isBlank(document []byte) bool {
 	var content map[string]any
@@ -182,7 +212,9 @@ func (r rendered) text(t *testing.T) string {
 	t.Helper()
 	var all bytes.Buffer
 	for _, object := range r.objects {
-		document, err := yaml.Marshal(object)
+		content, err := json.Marshal(object)
+		require.NoError(t, err)
+		document, err := jsonToYAML(content)
 		require.NoError(t, err)
 		all.WriteString("---\n")
 		all.Write(document)
