@@ -59,6 +59,7 @@ func changes(t *testing.T) []change {
 		one("hostNetwork", true),
 		one("privateRepoURL", "registry.example.com"),
 		one("agentPullSecrets", []any{map[string]any{"name": "pull"}}),
+		{name: "the default registry again, which later tests expect", spec: map[string]any{"privateRepoURL": nil}},
 	}
 	return all[:stage.Reduced(t, "changes of options:", 2, len(all))]
 }
