@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 	"unicode"
 
 	"github.com/stretchr/testify/require"
@@ -140,11 +141,16 @@ func (tb *table) writeSecret(ctx context.Context, in *input) error {
 
 // clear deletes the Clusters and waits for their end.
 func (tb *table) clear(t *testing.T) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), patience)
+	// Removing dozens of Clusters takes thousands of requests, so one DeleteCollection can exceed the server's timeout.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), patience+time.Duration(len(tb.rows))*3*time.Second)
 	defer cancel()
 	clusters := tb.Hub.Dynamic.Resource(stage.Clusters).Namespace(tb.workspace)
-	require.NoError(t, clusters.DeleteCollection(ctx, metav1.DeleteOptions{}, metav1.ListOptions{}))
-	require.NoError(t, stage.Await(ctx, "all Clusters of "+tb.workspace+" to be gone", func(ctx context.Context) (bool, string, error) {
+	all, err := clusters.List(ctx, metav1.ListOptions{})
+	require.NoError(t, err)
+	for _, c := range all.Items {
+		require.NoError(t, clusters.Delete(ctx, c.GetName(), metav1.DeleteOptions{}))
+	}
+	require.NoError(t, stage.AwaitEvery(ctx, time.Second, "all Clusters of "+tb.workspace+" to be gone", func(ctx context.Context) (bool, string, error) {
 		left, err := clusters.List(ctx, metav1.ListOptions{})
 		if err != nil {
 			return false, "", err
