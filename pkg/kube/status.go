@@ -30,7 +30,7 @@ type StatusController[T generic.RuntimeMetaObject] interface {
 // conflict it reads the object live and calls mutate again, so mutate must depend only on the status it is given. An
 // object that was deleted or recreated meanwhile is left alone, and the zero value is returned without an error.
 //
-//	kube.UpdateStatus(h.clusters, namespace, name, kube.ClusterStatus, func(s *fleet.ClusterStatus) { … })
+// A caller that computed the status from an object must use UpdateStatusOf: the name may belong to a successor by now.
 //
 // The result is a version that the API server stored, spec included. Like a cached object it is shared: copy it first.
 func UpdateStatus[T generic.RuntimeMetaObject, S any](ctl StatusController[T], namespace, name string, status func(T) *S, mutate func(*S)) (T, error) {

@@ -71,7 +71,7 @@ func (h *handler) setReady(status *fleet.BundleStatus, value metav1.ConditionSta
 }
 
 func (h *handler) writeStatus(bundle *fleet.Bundle, mutate func(*fleet.BundleStatus)) error {
-	_, err := kube.UpdateStatus(h.Bundles, bundle.Namespace, bundle.Name, func(b *fleet.Bundle) *fleet.BundleStatus { return &b.Status }, mutate)
+	_, err := kube.UpdateStatusOf(h.Bundles, bundle, func(b *fleet.Bundle) *fleet.BundleStatus { return &b.Status }, mutate)
 	h.state.bundles.update(bundle.Namespace+"/"+bundle.Name, func(s *bundleState) { s.statusWrittenAt = h.Clock.Now() })
 	return err
 }

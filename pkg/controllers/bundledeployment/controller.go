@@ -75,7 +75,7 @@ func (h *handler) display(bd *fleet.BundleDeployment) error {
 		return nil
 	}
 	whole := func(bd *fleet.BundleDeployment) *fleet.BundleDeployment { return bd }
-	_, err := kube.UpdateStatus(h.Deployments, bd.Namespace, bd.Name, whole, func(latest *fleet.BundleDeployment) {
+	_, err := kube.UpdateStatusOf(h.Deployments, bd, whole, func(latest *fleet.BundleDeployment) {
 		if h.Shard.Owns(latest) { // the cached status of another shard's is incomplete
 			latest.Status.Display = summary.Display(latest)
 		}

@@ -99,7 +99,7 @@ func (h *handler) updateCluster(c *fleet.Cluster, scheduled, open bool) error {
 func (h *handler) updateSchedule(s *fleet.Schedule, want fleet.ScheduleStatus) (err error) {
 	if s.DeletionTimestamp == nil {
 		status := func(s *fleet.Schedule) *fleet.ScheduleStatus { return &s.Status }
-		_, err = kube.UpdateStatus(h.Schedules, s.Namespace, s.Name, status, func(s *fleet.ScheduleStatus) { *s = want })
+		_, err = kube.UpdateStatusOf(h.Schedules, s, status, func(s *fleet.ScheduleStatus) { *s = want })
 	} else if i := slices.Index(s.Finalizers, names.ScheduleFinalizer); i >= 0 { // only upstream Fleet adds it
 		s = s.DeepCopy()
 		s.Finalizers = slices.Delete(s.Finalizers, i, i+1)
