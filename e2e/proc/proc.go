@@ -26,7 +26,7 @@ type Spec struct {
 	Name string
 	Path string
 	Args []string
-	// Env is added to the environment of this process, which is passed on without the variables that would tell a
+	// Env is added to the environment of this process, which is passed on without GOGC and the variables that would tell a
 	// Kubernetes client where to connect.
 	Env []string
 	// Log is the file that takes the output; it is appended to.
@@ -174,12 +174,13 @@ func (p *Process) signal(sig syscall.Signal) error {
 // Tail is the end of the log.
 func (p *Process) Tail(lines int) string { return Tail(p.Log, lines) }
 
-// environment is ours without what in-cluster and default client configuration would read: the flags alone decide.
+// environment is ours without what in-cluster and default client configuration would read: the flags alone decide. It
+// also lacks the GOGC of scripts/test, which would replace Fleet's own garbage collection settings.
 func environment() []string {
 	var out []string
 	for _, variable := range os.Environ() {
 		name, _, _ := strings.Cut(variable, "=")
-		if name != "KUBECONFIG" && !strings.HasPrefix(name, "KUBERNETES_") {
+		if name != "KUBECONFIG" && name != "GOGC" && !strings.HasPrefix(name, "KUBERNETES_") {
 			out = append(out, variable)
 		}
 	}
