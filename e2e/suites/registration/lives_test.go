@@ -65,7 +65,7 @@ func TestADeletedClusterLeavesNothingAndItsNameStartsAgain(t *testing.T) {
 	require.NoError(t, y.edge.StartAPIServer(until(t, patience)))
 }
 
-// prunedRevision reports whether key is a Helm revision that a later one has replaced. Agents keep a limited history.
+// prunedRevision reports whether key is a Helm revision that is beyond the agent's history limit of two.
 func prunedRevision(key stage.Key, now stage.Snapshot) bool {
 	if !recordOfHelm(key) {
 		return false
@@ -73,7 +73,8 @@ func prunedRevision(key stage.Key, now stage.Snapshot) bool {
 	release := key.Name[:strings.LastIndex(key.Name, ".v")+len(".v")]
 	revision, _ := strconv.Atoi(strings.TrimPrefix(key.Name, release))
 	for other := range now {
-		if later, err := strconv.Atoi(strings.TrimPrefix(other.Name, release)); err == nil && other.Namespace == key.Namespace && later > revision {
+		later, err := strconv.Atoi(strings.TrimPrefix(other.Name, release))
+		if err == nil && recordOfHelm(other) && other.Namespace == key.Namespace && later >= revision+2 {
 			return true
 		}
 	}
