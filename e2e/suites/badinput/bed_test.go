@@ -38,14 +38,12 @@ func ofTheBed(t *testing.T) *bed {
 	t.Helper()
 	b := theBed.Of(t, func() *bed {
 		// Deleting one namespace takes hundreds of requests. With ten workers, the namespaces of deleted Clusters starve the tests.
-		planes := stage.SharedClusters(t,
-			stage.Audited("hub", lab.WithControllerManagerArgs("--concurrent-namespace-syncs=1")), stage.Audited("edge"))
-		s, err := stage.NewForSuite(planes[0].ControlPlane)
-		require.NoError(t, err)
+		stage.SharedClusters(t, stage.Audited("hub", lab.WithControllerManagerArgs("--concurrent-namespace-syncs=1")))
+		s, edge := stage.HubAndEdge(t)
 		s.Env = election
 		front, err := shim.NewTLS(s.HubURL, s.HubCA) // as long as the tests run
 		require.NoError(t, err)
-		b := &bed{Stage: s, edge: planes[1], front: front}
+		b := &bed{Stage: s, edge: edge, front: front}
 		s.HubURL, s.HubCA = front.URL(), front.CA()
 		require.NoError(t, s.InstallHub(until(t), b.values(nil)))
 		b.controller, err = s.StartController(until(t))

@@ -148,7 +148,9 @@ func (tb *table) clear(t *testing.T) {
 	all, err := clusters.List(ctx, metav1.ListOptions{})
 	require.NoError(t, err)
 	for _, c := range all.Items {
-		require.NoError(t, clusters.Delete(ctx, c.GetName(), metav1.DeleteOptions{}))
+		if err := clusters.Delete(ctx, c.GetName(), metav1.DeleteOptions{}); !apierrors.IsNotFound(err) {
+			require.NoError(t, err)
+		}
 	}
 	require.NoError(t, stage.AwaitEvery(ctx, time.Second, "all Clusters of "+tb.workspace+" to be gone", func(ctx context.Context) (bool, string, error) {
 		left, err := clusters.List(ctx, metav1.ListOptions{})
