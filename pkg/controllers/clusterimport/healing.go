@@ -21,6 +21,8 @@ const (
 	settling = 2 * time.Minute
 )
 
+const whyAccountGone = "the agent has not registered and its import account expired"
+
 // decideHealing puts an agent there again that does not report, ever more slowly the longer that does not help.
 func decideHealing(f facts) *plan {
 	status := f.cluster.Status
@@ -35,7 +37,7 @@ func decideHealing(f facts) *plan {
 	case registered && !connected:
 		reason = "the agent is offline"
 	case !registered && !f.accountLives:
-		reason = "the agent has not registered and its import account expired"
+		reason = whyAccountGone
 		if f.record.Attempts == 0 {
 			wait = 0 // what it was given is of no use: there is nothing to wait for
 		}

@@ -9,6 +9,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/kube/process"
+	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
 )
 
@@ -131,4 +132,23 @@ func TestACorrectedPullSecretDoesNotWaitForHealingNorPutItOff(t *testing.T) {
 
 	f.record.Time = now.Add(-joinTimeout)
 	assert.Equal(t, install, decide(f).action, "an import copies it as well")
+}
+
+func TestAnImportAccountThatIsNotCachedYetIsNotReplaced(t *testing.T) {
+	h, d := importing(t)
+	h.work1(t)
+	h.answerToken(t)
+	h.work1(t)
+	account := names.Account(tokenName, record(t, h).TokenUID)
+	h.accounts.Hide(hubNames().Registration, account)
+	h.writes()
+	d.Reset()
+
+	h.work1(t)
+	assert.Empty(t, h.writes())
+	assert.Empty(t, d.Writes())
+
+	h.accounts.Remove(hubNames().Registration, account)
+	h.work1(t)
+	assert.Contains(t, h.writes(), deleteToken, "an account that is really gone is replaced")
 }

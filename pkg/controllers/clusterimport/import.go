@@ -8,6 +8,7 @@ import (
 
 	"github.com/rancher/wrangler/v3/pkg/kv"
 	"github.com/sirupsen/logrus"
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -54,6 +55,16 @@ func (h *handler) reconcile(ctx context.Context, key string) error {
 	}
 	f.lifetimes = lifetimesOf(f)
 	p := decide(f)
+	if p.action == install && p.reason == whyAccountGone {
+		// The cache may not have seen a new account yet, and importing again would revoke it.
+		live := func(namespace, name string) (*corev1.ServiceAccount, error) {
+			return h.Accounts.Get(namespace, name, metav1.GetOptions{})
+		}
+		if f.accountLives, err = h.accountLives(cluster, f.record, live); err != nil {
+			return err
+		}
+		p = decide(f)
+	}
 	for _, wait := range []time.Duration{p.again, nextExpiryChange(f)} {
 		if wait > 0 {
 			h.queue.AddAfter(key, wait)

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/rancher/fleet/pkg/agentmanifest"
@@ -43,13 +44,13 @@ func (h *handler) observe(cluster *fleet.Cluster) (facts, error) {
 		return f, err
 	}
 	f.pullSecrets = pullDigest(pulls)
-	f.accountLives, err = h.accountLives(cluster, f.record)
+	f.accountLives, err = h.accountLives(cluster, f.record, h.Accounts.Cache().Get)
 	return f, err
 }
 
 // accountLives says whether the agent can still use what the last import gave it.
-func (h *handler) accountLives(c *fleet.Cluster, record registration.Import) (bool, error) {
-	account, err := h.Accounts.Cache().Get(h.Names.Registration, names.Account(names.ImportToken(c.Name), record.TokenUID))
+func (h *handler) accountLives(c *fleet.Cluster, record registration.Import, get func(namespace, name string) (*corev1.ServiceAccount, error)) (bool, error) {
+	account, err := get(h.Names.Registration, names.Account(names.ImportToken(c.Name), record.TokenUID))
 	if apierrors.IsNotFound(err) {
 		return false, nil
 	}
