@@ -104,6 +104,7 @@ func Register(ctx context.Context, deps Deps) (waiting func() int) {
 	kube.Watch(ctx, handlerName+"-clusters", h.requestsOfCluster, now, deps.Clusters)
 	kube.Watch(ctx, handlerName+"-namespaces", h.requestsOfNamespace, now, deps.Namespaces)
 	kube.Watch(ctx, handlerName+"-denials", h.requestsOfDenial, now, deps.Registrations)
+	kube.Watch(ctx, handlerName+"-stale-grants", h.requestsOfStaleGrant, now, deps.Registrations)
 	deps.Config.Subscribe(handlerName, h.onConfig)
 	deps.Provenance.Subscribe(h.onProvenance)
 	kube.Watch(ctx, handlerName+"-tokens", h.requestsOfToken, now, deps.Tokens)

@@ -86,6 +86,8 @@ type input struct {
 	placed map[types.UID]bool
 	// byName is the Cluster that has the name which a new one would get.
 	byName *fleet.Cluster
+	// staleGrant names a ClusterRegistration that is still granted for a deleted Cluster of that name.
+	staleGrant string
 	// token is the registration token that the request names, and importAccountUID the UID of the account behind it,
 	// empty while there is none.
 	token            *fleet.ClusterRegistrationToken
@@ -211,6 +213,10 @@ func findCluster(in input) (*fleet.Cluster, *decision) {
 	case in.byName != nil:
 		d := refused(nil, reasonNameTaken, "cluster %s already exists with a different spec.clientID; delete that cluster, or set a different clientID in the agent's chart", in.byName.Name)
 		return nil, &d
+	case in.staleGrant != "":
+		// Grants refer to their Cluster by name, so a new Cluster would inherit this one.
+		return nil, &decision{outcome: wait, reason: reasonWaitDeletion,
+			message: fmt.Sprintf("ClusterRegistration %s of a deleted cluster with the same name is still being revoked; if it remains, delete it", in.staleGrant)}
 	}
 	return nil, nil
 }

@@ -117,8 +117,18 @@ func (h *handler) observeClusters(in *input) error {
 	if c := in.matched; c != nil && c.DeletionTimestamp != nil {
 		in.matched, in.removing = nil, registration.Removes(c, in.config.ClusterOnDelete)
 	}
-	if in.byName, err = kube.Optional(h.Clusters.Cache().Get(r.Namespace, clusterName(r, in.token))); err != nil {
+	name := clusterName(r, in.token)
+	if in.byName, err = kube.Optional(h.Clusters.Cache().Get(r.Namespace, name)); err != nil {
 		return fmt.Errorf("reading cluster: %w", err)
+	}
+	if in.byName == nil {
+		grants, err := h.Registrations.Cache().GetByIndex(grantsByCluster, r.Namespace+"/"+name)
+		if err != nil {
+			return fmt.Errorf("listing registrations: %w", err)
+		}
+		for _, stale := range grants {
+			in.staleGrant = max(in.staleGrant, stale.Name) // the index has no order, and the message must be stable
+		}
 	}
 	in.placed = map[types.UID]bool{}
 	for _, c := range append(in.sameClient, in.matched) {

@@ -198,6 +198,35 @@ func TestARequestWhoseClusterIsGoneGoesToo(t *testing.T) {
 	assert.Nil(t, h.live("request-1"))
 }
 
+// After a restart, the hub may reconcile a new ClusterRegistration before that of a Cluster whose finalizer was removed.
+func TestNewClusterDoesNotInheritGrantOfDeletedCluster(t *testing.T) {
+	for _, clientID := range []string{client, "another-client"} {
+		t.Run(clientID, func(t *testing.T) {
+			h := joining(t, granted, used)
+			h.clusters.Remove(workspace, edge)
+			shared := token(ofAPerson, func(t *fleet.ClusterRegistrationToken) { t.Spec.ClusterName = edge })
+			h.tokens.Add(shared)
+			h.accounts.Add(importAccount(shared))
+			h.registrations.Add(request(named("request-2"), withKey(otherKey, downUID), func(r *fleet.ClusterRegistration) {
+				r.Labels[names.RegistrationTokenLabel] = shared.Name
+				r.Spec.ClientID, r.Spec.Identity.Requester = clientID, userOf(shared)
+				r.CreationTimestamp = metav1.NewTime(now.Add(-shortWait))
+			}))
+
+			require.NoError(t, h.look(t, "request-2"))
+			assert.Equal(t, reasonWaitDeletion, grantedReason(h.live("request-2")))
+
+			require.NoError(t, h.look(t, "request-1"))
+			assert.Nil(t, h.live("request-1"))
+
+			require.NoError(t, h.look(t, "request-2"))
+			created, err := h.clusters.Get(workspace, edge, metav1.GetOptions{})
+			require.NoError(t, err)
+			assert.Equal(t, clientID, created.Spec.ClientID)
+		})
+	}
+}
+
 // The reference's case "token cache unexpected error": that a token cannot be read does not mean that it is gone.
 func TestATokenThatCannotBeReadTakesNothing(t *testing.T) {
 	h := joining(t)

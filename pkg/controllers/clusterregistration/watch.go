@@ -50,6 +50,18 @@ func (h *handler) requestsOfCluster(namespace, _ string, obj runtime.Object) ([]
 	return kube.Keys(h.Registrations.Cache().GetByIndex(requestsByClient, clientKey(namespace, cluster.Spec.ClientID)))
 }
 
+// requestsOfStaleGrant finds the ClusterRegistrations that may be waiting for a deleted Cluster's grant to be revoked.
+func (h *handler) requestsOfStaleGrant(namespace, _ string, obj runtime.Object) ([]relatedresource.Key, error) {
+	r, ok := obj.(*fleet.ClusterRegistration)
+	if !ok || !r.Status.Granted {
+		return nil, nil
+	}
+	if c, err := kube.Optional(h.Clusters.Cache().Get(namespace, r.Status.ClusterName)); c != nil || err != nil {
+		return nil, err
+	}
+	return kube.Keys(h.Registrations.Cache().GetByIndex(homelessRequests, namespace))
+}
+
 // requestsOfDenial finds the requests that a denial kept out which is gone, or was taken back.
 func (h *handler) requestsOfDenial(_, _ string, obj runtime.Object) ([]relatedresource.Key, error) {
 	// Of one that is denied no more the condition may still say that it was, or what it was like before tells. One that is
@@ -107,6 +119,8 @@ const (
 	homelessRequests = "fleet.registration.homeless-requests"
 	// grantsByClient are the granted ones of requestsByClient: whoever may ask can ask as often as he likes.
 	grantsByClient = "fleet.registration.grants-by-client"
+	// grantsByCluster are the granted ClusterRegistrations by the namespace and name of their Cluster.
+	grantsByCluster = "fleet.registration.grants-by-cluster"
 	// openRequests are those that the configuration may change something for, all under one key.
 	openRequests   = "fleet.registration.open-requests"
 	deniedRequests = "fleet.registration.denied-requests"
@@ -164,6 +178,12 @@ func addRequestIndexers(deps Deps) {
 			return nil, nil
 		}
 		return []string{clientKey(r.Namespace, r.Spec.ClientID)}, nil
+	})
+	deps.Registrations.Cache().AddIndexer(grantsByCluster, func(r *fleet.ClusterRegistration) ([]string, error) {
+		if !r.Status.Granted || r.Labels[names.ClusterManagementLabel] != "" {
+			return nil, nil
+		}
+		return []string{r.Namespace + "/" + r.Status.ClusterName}, nil
 	})
 	deps.Registrations.Cache().AddIndexer(openRequests, func(r *fleet.ClusterRegistration) ([]string, error) {
 		if isSettled(r) {

@@ -55,6 +55,8 @@ func TestEveryChangeFindsTheRequestsThatItMayAnswer(t *testing.T) {
 		"a request":                {h.requestsOfDenial, workspace, "request-1", request(), nil},
 		"a denied request":         {h.requestsOfDenial, workspace, "request-1", request(decidedBy("deny"), refusedFor("Denied", now), ofClient("client4")), []string{"request-7"}}, // what it was before an event counts
 		"one denied no more":       {h.requestsOfDenial, workspace, "request-1", request(decidedBy("approve"), refusedFor("Denied", now), ofClient("client4")), []string{"request-7"}},
+		"a grant":                  {h.requestsOfStaleGrant, workspace, "request-3", request(granted), nil},
+		"a stale grant":            {h.requestsOfStaleGrant, workspace, "request-3", request(granted, func(r *fleet.ClusterRegistration) { r.Status.ClusterName = "deleted" }), []string{"request-6"}},
 		"a namespace":              {h.requestsOfNamespace, "", place, placeOf(edgeUID), byItsClient},
 		"a foreign namespace":      {h.requestsOfNamespace, "", "x", &corev1.Namespace{}, nil},
 		"a namespace that is gone": {h.requestsOfNamespace, "", "x", nil, nil},
