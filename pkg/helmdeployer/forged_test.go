@@ -115,7 +115,7 @@ func TestALargeRecordOfSomebodyElseIsNotLookedAt(t *testing.T) {
 	job := raw("app", configMap("a", "one"))
 	got, err := w.deployer().Deploy(t.Context(), job)
 	require.NoError(t, err)
-	w.forge("app", 1, func(r *release.Release) { r.Manifest += strings.Repeat("#\n", maxUnsealed/2) })
+	w.forge("app", 1, func(r *release.Release) { r.Manifest += strings.Repeat("#", maxUnsealed) })
 	d := w.deployer()
 	_, err = d.Load(t.Context(), got.ID, ownerOf("app"))
 	require.ErrorIs(t, err, ErrNoRelease)

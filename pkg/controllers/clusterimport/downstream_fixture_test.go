@@ -7,11 +7,8 @@ import (
 	"crypto/x509/pkix"
 	"encoding/base64"
 	"encoding/pem"
-	"io"
-	"log"
 	"math/big"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -22,7 +19,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
-	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/kube/kubetest"
 )
 
@@ -42,16 +38,11 @@ func newDownstream(t *testing.T) *downstream {
 		kindOf("scheduling.k8s.io", "v1", "PriorityClass", "priorityclasses", false),
 	)
 	d := &downstream{Server: kubetest.New(t, kinds...)}
-	tls := httptest.NewUnstartedServer(d.Server)
-	tls.Config.ErrorLog = log.New(io.Discard, "", 0) // handshakes that a test lets fail
-	tls.StartTLS()
-	t.Cleanup(tls.Close)
+	// Handshakes are cheaper with this ECDSA key than with httptest's RSA key.
+	ca := (*issuer)(nil).issue(t, "downstream", -time.Hour, 365*24*time.Hour)
+	d.listen(t, ca.pem(), ca)
 	system := d.Put(&corev1.Namespace{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Namespace"}, ObjectMeta: metav1.ObjectMeta{Name: "kube-system"}})
 	d.uid = string(system.GetUID())
-	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: tls.Certificate().Raw})
-	var err error
-	d.kubeconfig, err = clientconfig.BuildKubeconfig(tls.URL, ca, "a-token", "default")
-	require.NoError(t, err)
 	d.Reset()
 	return d
 }

@@ -178,6 +178,13 @@ func (i *issuer) pem() []byte {
 // serve has a foreign cluster show certificates, its own first, and be known by a CA.
 func (d *downstream) serve(t *testing.T, h *hub, ca []byte, chain ...*issuer) {
 	t.Helper()
+	d.listen(t, ca, chain...)
+	h.secrets.Add(kubeconfigSecret(map[string][]byte{keyKubeconfig: d.kubeconfig}))
+}
+
+// listen serves the cluster with a certificate chain, and sets its kubeconfig to trust ca.
+func (d *downstream) listen(t *testing.T, ca []byte, chain ...*issuer) {
+	t.Helper()
 	shown := tls.Certificate{PrivateKey: chain[0].key}
 	for _, c := range chain {
 		shown.Certificate = append(shown.Certificate, c.cert.Raw)
@@ -190,7 +197,6 @@ func (d *downstream) serve(t *testing.T, h *hub, ca []byte, chain ...*issuer) {
 	var err error
 	d.kubeconfig, err = clientconfig.BuildKubeconfig(server.URL, ca, "a-token", "default")
 	require.NoError(t, err)
-	h.secrets.Add(kubeconfigSecret(map[string][]byte{keyKubeconfig: d.kubeconfig}))
 }
 
 // T03: the CA in the secret and the one that signed what is served are two. Who reads the condition can compare them.
