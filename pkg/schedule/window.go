@@ -24,18 +24,18 @@ const (
 
 // window is a recurring period.
 type window struct {
-	// times fires daily at the scheduled times, and days at noon on the scheduled days. Both work on wall-clock times,
-	// represented as UTC. nextStart handles the time zone.
-	times, days *quartz.CronTrigger
-	duration    time.Duration
-	location    *time.Location
+	// times fires daily at the scheduled times, days at noon on the scheduled days, and years at every noon of the scheduled
+	// years. All work on wall-clock times, represented as UTC. nextStart handles the time zone.
+	times, days, years *quartz.CronTrigger
+	duration           time.Duration
+	location           *time.Location
 }
 
 func parseWindow(s *fleet.Schedule) (w window, err error) {
 	if len(s.Spec.Schedule) > maxExpression {
 		return w, fmt.Errorf("spec.schedule is longer than %d characters: use ranges or several Schedules", maxExpression)
 	}
-	if w.times, w.days, err = parseCron(s.Spec.Schedule); err != nil {
+	if err := w.parseCron(s.Spec.Schedule); err != nil {
 		return w, fmt.Errorf(`spec.schedule: %w; use six fields, starting with seconds, such as "0 0 22 * * MON-FRI"`, err)
 	}
 	if w.location, err = time.LoadLocation(s.Spec.Location); err != nil {
@@ -60,16 +60,43 @@ var macros = map[string]string{
 	"@yearly": "0 0 0 1 1 *", "@monthly": "0 0 0 1 * *", "@weekly": "0 0 0 * * SUN", "@daily": "0 0 0 * * *", "@hourly": "0 0 * * * *",
 }
 
-func parseCron(expression string) (times, days *quartz.CronTrigger, err error) {
+func (w *window) parseCron(expression string) (err error) {
 	fields := strings.Fields(cmp.Or(macros[strings.TrimSpace(expression)], expression))
-	if len(fields) < 6 {
-		return nil, nil, errors.New("too few fields")
+	switch {
+	case len(fields) < 6:
+		return errors.New("too few fields")
+	case len(fields) > len(fieldNames):
+		return errors.New("too many fields")
 	}
-	if times, err = quartz.NewCronTrigger(strings.Join(fields[:3], " ") + " * * *"); err != nil {
-		return nil, nil, err
+	if err := checkValues(fields); err != nil {
+		return err
 	}
-	days, err = quartz.NewCronTrigger("0 0 12 " + strings.Join(fields[3:], " "))
-	return times, days, err
+	if w.times, err = quartz.NewCronTrigger(strings.Join(fields[:3], " ") + " * * *"); err != nil {
+		return err
+	}
+	if w.days, err = quartz.NewCronTrigger("0 0 12 " + strings.Join(fields[3:6], " ")); err != nil {
+		return err
+	}
+	// The year is separate because the library overflows the stack if the day does not exist in it, as with "2 MON#5 2027".
+	w.years, err = quartz.NewCronTrigger("0 0 12 * * * " + strings.Join(fields[6:], " "))
+	return err
+}
+
+var fieldNames = []string{"second", "minute", "hour", "day of month", "month", "day of week", "year"}
+
+// checkValues checks each item of a list on its own. Inside a list, the library accepts values that are out of range, and
+// later ignores them or panics.
+func checkValues(fields []string) error {
+	for i, field := range fields {
+		for item := range strings.SplitSeq(field, ",") {
+			alone := strings.Fields("* * * * * * *")
+			alone[i] = item
+			if _, err := quartz.NewCronTrigger(strings.Join(alone, " ")); item == "" || err != nil {
+				return fmt.Errorf("%.32q is not a valid %s", item, fieldNames[i])
+			}
+		}
+	}
+	return nil
 }
 
 // nextWall returns the first matching wall-clock time after the given one, or zero.
@@ -82,7 +109,7 @@ func (w window) nextWall(after time.Time) time.Time {
 		if next.IsZero() || noon.IsZero() {
 			break
 		}
-		if noon.Equal(midnight.Add(day / 2)) {
+		if noon.Equal(midnight.Add(day/2)) && noon.Equal(fireTime(w.years, midnight)) {
 			return next
 		}
 		after = midnight.Add(day - time.Second)
