@@ -13,7 +13,7 @@ var grantRemedies = map[string]string{
 	"AccountConflict":         "the agent retries automatically with a new ClusterRegistration",
 	"ClusterNameTaken":        "delete the Cluster that has the name, or give the agent another clientID",
 	"ClusterRefused":          "fix the API server's error in the agent's chart or on the hub; the message states whether to delete the ClusterRegistration afterwards",
-	"WaitingForDeletion":      "the hub continues once the previous Cluster of this name is deleted",
+	"WaitingForDeletion":      "the hub continues once the previous Cluster of this name and its ClusterRegistrations are deleted",
 	"WaitingForNamespace":     "the hub continues once the Cluster has its namespace; see its Processed condition",
 	"WaitingForProvenance":    "the hub continues shortly after startup, once it knows whether ClusterRegistration provenance is enforced",
 	"TooManyRequests":         "its token has too many ungranted ClusterRegistrations: delete, approve or deny them; the agent retries automatically",

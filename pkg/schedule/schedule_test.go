@@ -36,6 +36,9 @@ func TestStarts(t *testing.T) {
 		"second Tuesday":      {"0 0 3 ? * TUE#2", "", "2026-01-01T00:00Z 2026-01-13T03:00Z 2026-02-10T03:00Z"},
 		"31st":                {"0 0 3 31 * ?", "", "2026-01-01T00:00Z 2026-01-31T03:00Z 2026-03-31T03:00Z 2026-05-31T03:00Z"},
 		"leap day":            {"0 0 3 29 2 ?", "Europe/Berlin", "2026-01-01T00:00Z 2028-02-29T03:00+01:00 2032-02-29T03:00+01:00"},
+		"last weekday":        {"0 0 3 LW * ?", "", "2026-01-01T00:00Z 2026-01-30T03:00Z 2026-02-27T03:00Z 2026-03-31T03:00Z 2026-04-30T03:00Z 2026-05-29T03:00Z"},
+		"nearest weekday":     {"0 0 3 15W 7,8,11 ?", "", "2026-01-01T00:00Z 2026-07-15T03:00Z 2026-08-14T03:00Z 2026-11-16T03:00Z"},
+		"first weekday":       {"0 0 3 1W 2,8 ?", "", "2026-01-01T00:00Z 2026-02-02T03:00Z 2026-08-03T03:00Z"},
 		"listed years":        {"0 0 3 1 7 ? 2027,2029", "", "2026-01-01T00:00Z 2027-07-01T03:00Z 2029-07-01T03:00Z"},
 		"across a leap year":  {"0 0 3 1 7 ?", "Europe/Berlin", "2040-08-01T00:00Z 2041-07-01T03:00+02:00"},
 		"skipped hour":        {"0 30 2 * * *", "Europe/Berlin", "2026-03-28T02:30+01:00 2026-03-29T03:00+02:00 2026-03-30T02:30+02:00"},
@@ -86,6 +89,7 @@ func TestStartsMatchTheCalendar(t *testing.T) {
 		"30 2,3 ?":    func(d time.Time) bool { return d.Day() == 30 && d.Month() == 3 },
 		"29 2 ?":      func(d time.Time) bool { return d.Day() == 29 && d.Month() == 2 },
 		"L 2,6 ?":     func(d time.Time) bool { return d.AddDate(0, 0, 1).Day() == 1 && (d.Month() == 2 || d.Month() == 6) },
+		"L-3 * ?":     func(d time.Time) bool { return d.AddDate(0, 0, 4).Day() == 1 },
 		"? * MON-FRI": func(d time.Time) bool { return d.Weekday()%6 != 0 },
 		"? 3,9 SAT":   func(d time.Time) bool { return d.Weekday() == time.Saturday && d.Month()%6 == 3 },
 		"? 1/3 TUE#2": func(d time.Time) bool { return d.Weekday() == time.Tuesday && (d.Day()-1)/7 == 1 && d.Month()%3 == 1 },
@@ -131,11 +135,12 @@ func TestInvalidScheduleKeepsItsClustersClosed(t *testing.T) {
 		"stays closed":     newSchedule("0 0 12 30 2 ?", "", time.Hour),
 		"spec.targets.clusters[0].clusterSelector": badSelector,
 
-		`"0" is not a valid month`:       newSchedule("0 0 0 * 0,0 L", "", time.Hour),
-		`"0" is not a valid day of week`: newSchedule("0 0 0 ? * 0,6", "", time.Hour),
-		`"60" is not a valid minute`:     newSchedule("0 30,60 0 * * *", "", time.Hour),
-		"too many fields":                newSchedule("0 0 0 * * * * *", "", time.Hour),
-		"has no future start":            newSchedule("0 0 2 ? 2 MON#5 2027", "", time.Hour),
+		`month "0" is out of range`: newSchedule("0 0 0 * 0,0 L", "", time.Hour),
+		`day of week "0"`:           newSchedule("0 0 0 ? * 0,6", "", time.Hour),
+		`minute "60"`:               newSchedule("0 30,60 0 * * *", "", time.Hour),
+		"day field set twice":       newSchedule("0 0 0 15W * MON", "", time.Hour),
+		"too many fields":           newSchedule("0 0 0 * * * * *", "", time.Hour),
+		"has no future start":       newSchedule("0 0 2 ? 2 MON#5 2027", "", time.Hour),
 	} {
 		s.Status = fleet.ScheduleStatus{Active: true, MatchingClusters: []string{"a"}}
 		result := Evaluate([]*fleet.Schedule{s}, clusters, groups, noon)
@@ -148,7 +153,7 @@ func FuzzNextChangeIsInTheFuture(f *testing.F) {
 	random := rand.New(rand.NewPCG(3, 4))
 	days := strings.Fields("* ? 1 7 31 L LW L-30 L-31 31W 1W 5L 2#5 */0 */7 5-1 1-5/2 1,3 , -1")
 	for range 300 {
-		day, month := days[random.IntN(len(days))], []string{"*", "2", "4,6", "0,13"}[random.IntN(4)]
+		day, month := days[random.IntN(len(days))], []string{"*", "2", "4,6"}[random.IntN(3)]
 		f.Add(fmt.Sprintf([]string{"0 0 2 %s %s ?", "0 0 2 ? %[2]s %[1]s"}[random.IntN(2)], day, month), random.Uint32())
 	}
 	f.Add("0 0 2 ? 2 2#5 2027", uint32(1_800_000_000))

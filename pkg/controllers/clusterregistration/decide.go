@@ -216,7 +216,7 @@ func findCluster(in input) (*fleet.Cluster, *decision) {
 	case in.staleGrant != "":
 		// Grants refer to their Cluster by name, so a new Cluster would inherit this one.
 		return nil, &decision{outcome: wait, reason: reasonWaitDeletion,
-			message: fmt.Sprintf("ClusterRegistration %s of a deleted cluster with the same name is still being revoked; if it remains, delete it", in.staleGrant)}
+			message: fmt.Sprintf("ClusterRegistration %s is still granted for a deleted cluster with the same name; delete it if the hub does not", in.staleGrant)}
 	}
 	return nil, nil
 }
