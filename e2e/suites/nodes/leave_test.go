@@ -23,7 +23,7 @@ import (
 
 func TestDownLeavesNothing(t *testing.T) {
 	lab.NeedNodes(t)
-	stateDir := t.TempDir()
+	stateDir, existing := t.TempDir(), cgroupsOf(t, "fleet-lab-")
 	plane, err := lab.Up(t.Context(), lab.Options{Name: "gone", StateDir: stateDir, Nodes: 1, Detached: true})
 	t.Cleanup(func() { _, _ = lab.DownAll(context.Background(), stateDir) })
 	require.NoError(t, err)
@@ -35,7 +35,7 @@ func TestDownLeavesNothing(t *testing.T) {
 	requireAllKinds(t, before)
 
 	require.NoError(t, lab.Down(t.Context(), stateDir, "gone"))
-	requireNothing(t, plane.URL, stateDir, before)
+	requireNothing(t, plane.URL, stateDir, before, existing)
 	left, err := os.ReadDir(stateDir)
 	require.NoError(t, err)
 	require.Empty(t, left)
@@ -44,7 +44,7 @@ func TestDownLeavesNothing(t *testing.T) {
 // What it was started for is killed and can clear nothing up itself.
 func TestWhatAKilledTestLeavesIsClearedAway(t *testing.T) {
 	lab.NeedNodes(t)
-	stateDir := t.TempDir()
+	stateDir, existing := t.TempDir(), cgroupsOf(t, "fleet-lab-")
 	starter := proc.Run(t, proc.Spec{
 		Name: "starter", Path: os.Args[0], Env: []string{starterVariable + "=" + stateDir}, Log: filepath.Join(t.TempDir(), "log"),
 	})
@@ -69,7 +69,7 @@ func TestWhatAKilledTestLeavesIsClearedAway(t *testing.T) {
 	})
 	_, err = lab.DownAll(t.Context(), stateDir)
 	require.NoError(t, err)
-	requireNothing(t, plane.URL, stateDir, before)
+	requireNothing(t, plane.URL, stateDir, before, existing)
 }
 
 // traces are what a control plane with nodes may leave on a machine, outside of its folder.
@@ -85,9 +85,13 @@ func requireAllKinds(t *testing.T, found traces) {
 	require.Empty(t, found.rules)
 }
 
-func requireNothing(t *testing.T, url, stateDir string, before traces) {
+// requireNothing ignores the cgroups that existed before the test: a killed run may have left them in the same slot.
+func requireNothing(t *testing.T, url, stateDir string, before traces, existing []string) {
 	t.Helper()
-	require.Equal(t, traces{}, tracesOf(t, url, stateDir))
+	left := tracesOf(t, url, stateDir)
+	require.Subset(t, existing, left.cgroups)
+	left.cgroups = nil
+	require.Equal(t, traces{}, left)
 	for _, link := range before.links {
 		_, err := net.InterfaceByName(link)
 		require.Error(t, err, "link %s is left", link)
