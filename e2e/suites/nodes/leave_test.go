@@ -2,6 +2,7 @@ package nodes_test
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io/fs"
 	"net"
@@ -9,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -33,6 +35,7 @@ func TestDownLeavesNothing(t *testing.T) {
 	awaitPod(t, c, "busy", "server", corev1.PodRunning)
 	before := tracesOf(t, plane.URL, stateDir)
 	requireAllKinds(t, before)
+	existing = withoutOwn(t, existing, plane)
 
 	require.NoError(t, lab.Down(t.Context(), stateDir, "gone"))
 	requireNothing(t, plane.URL, stateDir, before, existing)
@@ -61,6 +64,7 @@ func TestWhatAKilledTestLeavesIsClearedAway(t *testing.T) {
 	awaitPod(t, c, "busy", "server", corev1.PodRunning)
 	before := tracesOf(t, plane.URL, stateDir)
 	requireAllKinds(t, before)
+	existing = withoutOwn(t, existing, plane)
 
 	require.NoError(t, starter.Kill())
 	stage.AwaitWithin(t, patience, "all processes to end with the one that started them", func(context.Context) (bool, string, error) {
@@ -83,6 +87,20 @@ func requireAllKinds(t *testing.T, found traces) {
 	// Of the others there are none even now: mounts are the node's own, and no rule is needed.
 	require.Empty(t, found.mounts)
 	require.Empty(t, found.rules)
+}
+
+// withoutOwn removes the control plane's own cgroups, which can have the same paths as leftovers.
+func withoutOwn(t *testing.T, cgroups []string, plane *lab.ControlPlane) []string {
+	t.Helper()
+	content, err := os.ReadFile(filepath.Join(plane.Dir, "lab.json"))
+	require.NoError(t, err)
+	var state struct{ Cgroups map[string][]string }
+	require.NoError(t, json.Unmarshal(content, &state))
+	require.NotEmpty(t, state.Cgroups)
+	for _, own := range state.Cgroups {
+		cgroups = slices.DeleteFunc(cgroups, func(path string) bool { return slices.Contains(own, path) })
+	}
+	return cgroups
 }
 
 // requireNothing ignores the cgroups that existed before the test: a killed run may have left them in the same slot.
