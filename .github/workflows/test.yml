@@ -30,6 +30,8 @@ jobs:
       - name: Allow the user namespaces that Chromium's sandbox needs
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
+        env:
+          FLEET_LINK_CACHE_GB: "0" # the runner's disk is small and is not kept
       - run: scripts/lint apis-minimum
       - if: failure()
         uses: actions/upload-artifact@v4
