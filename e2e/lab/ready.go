@@ -26,7 +26,7 @@ func (c *ControlPlane) await(ctx context.Context, component, what string, ready 
 	defer cancel()
 	died := c.processes[component].Done()
 	var last error
-	for pause := 20 * time.Millisecond; ; pause = min(2*pause, 200*time.Millisecond) {
+	for pause := 20 * time.Millisecond; ; pause = min(2*pause, 400*time.Millisecond) {
 		if last = ready(ctx); last == nil {
 			return nil
 		}

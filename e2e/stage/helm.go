@@ -78,6 +78,11 @@ func (s *Stage) InstallHub(ctx context.Context, values map[string]any) error {
 	if err := s.Install(ctx, s.Hub, "fleet-crd", "fleet-crd", SystemNamespace, nil); err != nil {
 		return err
 	}
+	return s.UpgradeHub(ctx, values)
+}
+
+// UpgradeHub is InstallHub without the fleet-crd chart, which is expensive to upgrade.
+func (s *Stage) UpgradeHub(ctx context.Context, values map[string]any) error {
 	all := map[string]any{
 		"apiServerURL": s.HubURL,
 		"apiServerCA":  string(s.HubCA),
@@ -87,5 +92,5 @@ func (s *Stage) InstallHub(ctx context.Context, values map[string]any) error {
 	for key, value := range values {
 		all[key] = value
 	}
-	return s.Install(ctx, s.Hub, "fleet", "fleet", SystemNamespace, all)
+	return s.install(ctx, s.Hub, "fleet", "fleet", SystemNamespace, all)
 }

@@ -100,7 +100,7 @@ func (s *Stage) JoinByAgent(ctx context.Context, downstream *Cluster, values map
 			all[key] = value
 		}
 	}
-	return s.Install(ctx, downstream, "fleet-agent", "fleet-agent", SystemNamespace, all)
+	return s.install(ctx, downstream, "fleet-agent", "fleet-agent", SystemNamespace, all)
 }
 
 // AwaitAgent waits until the agent's Deployment is on a cluster.

@@ -89,7 +89,7 @@ type Look = func(ctx context.Context) (ok bool, seen string, err error)
 // Await looks until done says so or ctx ends. The error says what was awaited and what was seen last.
 func Await(ctx context.Context, what string, done Look) error {
 	// Long waits poll less often: polling would otherwise be most of an API server's work.
-	backoff := wait.Backoff{Duration: look, Factor: 1.1, Steps: 18}
+	backoff := wait.Backoff{Duration: look, Factor: 1.1, Steps: 26}
 	return poll(ctx, backoff, what, done)
 }
 

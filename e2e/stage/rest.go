@@ -10,7 +10,7 @@ import (
 )
 
 // betweenSnapshots is the pause between two looks at all objects of an API server, which keep it busy.
-const betweenSnapshots = 200 * time.Millisecond
+const betweenSnapshots = 500 * time.Millisecond
 
 // Settled waits until nothing new has come to a cluster for a while, and returns all that it has.
 func (c *Cluster) Settled(ctx context.Context, stillness time.Duration) (Snapshot, error) {

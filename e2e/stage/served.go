@@ -3,10 +3,11 @@ package stage
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/client-go/metadata"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 )
@@ -14,13 +15,16 @@ import (
 // awaitServed waits until all kinds whose definitions are there are served: an API server answers with 404 for a moment after
 // it took them.
 func awaitServed(ctx context.Context, cluster *Cluster) error {
-	definitions, err := cluster.Dynamic.Resource(Definitions).List(ctx, metav1.ListOptions{})
+	client, err := metadata.NewForConfig(cluster.Config) // the schemas are large
+	if err != nil {
+		return fmt.Errorf("clients of %s: %w", cluster.Name, err)
+	}
+	definitions, err := client.Resource(Definitions).List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return fmt.Errorf("definitions on %s: %w", cluster.Name, err)
 	}
 	for _, definition := range definitions.Items {
-		group, _, _ := unstructured.NestedString(definition.Object, "spec", "group")
-		plural, _, _ := unstructured.NestedString(definition.Object, "spec", "names", "plural")
+		plural, group, _ := strings.Cut(definition.Name, ".")
 		if group != fleet.SchemeGroupVersion.Group {
 			continue
 		}

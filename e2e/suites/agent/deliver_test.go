@@ -72,15 +72,19 @@ func TestAHubThatIsTakenDownRemovesNothing(t *testing.T) {
 			b.deploy("app", nil)
 			uid := b.isReady("app")
 			takeDown(b)
-			for began := time.Now(); time.Since(began) < aWhile; {
-				require.Equal(t, uid, b.uid("app"))
-			}
+			b.requireKept("app", uid)
 			// One that starts now must not think otherwise.
 			stop()
 			b.agent()
-			for began := time.Now(); time.Since(began) < aWhile; {
-				require.Equal(t, uid, b.uid("app"))
-			}
+			b.requireKept("app", uid)
 		})
 	}
+}
+
+// requireKept fails if the bundle's ConfigMap is deleted or replaced during the observation window. A UID is never reused,
+// so one read at the end covers the whole window.
+func (b *bed) requireKept(name string, uid types.UID) {
+	b.t.Helper()
+	time.Sleep(aWhile)
+	require.Equal(b.t, uid, b.uid(name))
 }

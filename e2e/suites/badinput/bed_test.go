@@ -37,8 +37,8 @@ var (
 func ofTheBed(t *testing.T) *bed {
 	t.Helper()
 	b := theBed.Of(t, func() *bed {
-		// Deleting one namespace takes hundreds of requests. With ten workers, the namespaces of deleted Clusters starve the tests.
-		stage.SharedClusters(t, stage.Audited("hub", lab.WithControllerManagerArgs("--concurrent-namespace-syncs=1")))
+		// Emptying the namespace of a deleted Cluster takes hundreds of requests, and no test here waits for it.
+		stage.SharedClusters(t, stage.Audited("hub", lab.WithControllerManagerArgs("--controllers=*,-namespace-controller")))
 		s, edge := stage.HubAndEdge(t)
 		s.Env = election
 		front, err := shim.NewTLS(s.HubURL, s.HubCA) // as long as the tests run

@@ -48,7 +48,7 @@ func TestImportWithoutAServerURLWaitsQuietlyAndStartsWhenThereIsOne(t *testing.T
 	quiet(t, b.edge, "no retry without an address")
 	quiet(t, b.Hub, "no write without an address", count.Key.Write)
 
-	require.NoError(t, b.InstallHub(t.Context(), map[string]any{
+	require.NoError(t, b.UpgradeHub(t.Context(), map[string]any{
 		"agentHeartbeatInterval": heartbeat, "bootstrap": map[string]any{"enabled": false, "namespace": ""},
 	}))
 	b.imported(t, p, "edge", "Imported")

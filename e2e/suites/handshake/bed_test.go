@@ -24,7 +24,7 @@ import (
 
 const (
 	// betweenLooks is the pause between two looks at all objects of an API server, which keep it busy.
-	betweenLooks = 200 * time.Millisecond
+	betweenLooks = 500 * time.Millisecond
 	// stillness is how long nothing must change until a control plane counts as complete.
 	stillness = 1500 * time.Millisecond
 )

@@ -2,6 +2,7 @@ package handshake
 
 import (
 	"fmt"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -16,12 +17,8 @@ import (
 	"github.com/rancher/fleet/pkg/names"
 )
 
-const (
-	// patches keep the hub busy with Clusters while others are made.
-	patches = 2000
-	// newcomers are Clusters that come with their namespace in that time.
-	newcomers = 20
-)
+// newcomers is the number of Clusters that are created together with their namespace.
+const newcomers = 20
 
 // R12, O5: a Cluster and its namespace are made at the same moment, and the hub hears of the namespace first, as it is busy
 // with changes of other Clusters. It deletes no namespace for that.
@@ -33,11 +30,13 @@ func TestANamespaceThatIsSeenBeforeItsClusterStays(t *testing.T) {
 	}
 	t.Cleanup(func() { b.discard(t, p) })
 
+	// Patches keep the hub busy until all newcomers exist.
+	var created atomic.Bool
 	flood, ctx := errgroup.WithContext(t.Context())
 	busy := b.Hub.Dynamic.Resource(stage.Clusters).Namespace(p.workspace)
 	for i := range 20 {
 		flood.Go(func() error {
-			for n := range patches / 20 {
+			for n := 0; !created.Load(); n++ {
 				patch := fmt.Sprintf(`{"metadata":{"labels":{"round":"%d"}}}`, n)
 				if _, err := busy.Patch(ctx, fmt.Sprintf("busy-%d", i), types.MergePatchType, []byte(patch), metav1.PatchOptions{}); err != nil {
 					return err
@@ -58,6 +57,7 @@ func TestANamespaceThatIsSeenBeforeItsClusterStays(t *testing.T) {
 			b.writeCluster(t, p.workspace, name)
 		}
 	}
+	created.Store(true)
 	require.NoError(t, flood.Wait())
 	for name, uid := range made {
 		b.requireNamespace(t, p.workspace, name, uid)

@@ -238,7 +238,7 @@ func (m *mover) move(t *testing.T, start count.Counts) {
 	for key, value := range withoutLocal {
 		values[key] = value
 	}
-	require.NoError(t, m.InstallHub(until(t, patience), values))
+	require.NoError(t, m.UpgradeHub(until(t, patience), values))
 	t.Cleanup(func() { m.comeBack(t) })
 
 	m.awaitOne(t, before)
@@ -263,7 +263,7 @@ func (m *mover) comeBack(t *testing.T) {
 	for key, value := range withoutLocal {
 		values[key] = value
 	}
-	require.NoError(t, m.InstallHub(ctx, values))
+	require.NoError(t, m.UpgradeHub(ctx, values))
 }
 
 // storedAddress is where the agent's credential leads.

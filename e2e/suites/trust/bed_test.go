@@ -67,7 +67,7 @@ func (b *bed) values(changes map[string]any) map[string]any {
 // configure upgrades the hub's chart.
 func (b *bed) configure(t *testing.T, changes map[string]any) {
 	t.Helper()
-	require.NoError(t, b.InstallHub(until(t), b.values(changes)))
+	require.NoError(t, b.UpgradeHub(until(t), b.values(changes)))
 }
 
 // configured is configure until the end of the test.
@@ -77,7 +77,7 @@ func (b *bed) configured(t *testing.T, changes map[string]any) {
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), patience)
 		defer cancel()
-		require.NoError(t, b.InstallHub(ctx, b.values(nil)))
+		require.NoError(t, b.UpgradeHub(ctx, b.values(nil)))
 	})
 }
 
