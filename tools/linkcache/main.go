@@ -1,5 +1,5 @@
-// Command linkcache is a -toolexec wrapper that reuses linked binaries. Go's build cache does not keep them, and linking
-// the tests takes longer than running the unit tests.
+// Command linkcache is a -toolexec wrapper that reuses linked binaries. Go's build cache does not keep test binaries, and
+// linking them takes longer than running the unit tests.
 //
 //	go test -toolexec linkcache ...
 //
@@ -10,7 +10,6 @@ package main
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"log"
@@ -47,7 +46,8 @@ func main() {
 	}
 }
 
-// cache is a directory of binaries, named after their build IDs. A build ID covers all inputs and flags of the linker.
+// cache is a directory of binaries, named after their build IDs. A build ID covers the packages, the linker flags and the
+// Go version, but not the C toolchain.
 type cache struct {
 	dir   string
 	limit int64
@@ -62,7 +62,7 @@ func (c cache) run(tool string, args []string) error {
 		return cmd.Run()
 	}
 	cached := filepath.Join(c.dir, strings.ReplaceAll(id, "/", "."))
-	if copyProgram(cached, output) == nil {
+	if copyProgram(cached, output, false) == nil {
 		_ = os.Chtimes(cached, time.Time{}, time.Now()) // another process may have just evicted it
 		return nil
 	}
@@ -70,7 +70,7 @@ func (c cache) run(tool string, args []string) error {
 		return err
 	}
 	// A full disk must not fail the build.
-	if os.MkdirAll(c.dir, 0o755) == nil && copyProgram(output, cached) == nil {
+	if os.MkdirAll(c.dir, 0o755) == nil && copyProgram(output, cached, true) == nil {
 		c.evict()
 	}
 	return nil
@@ -93,27 +93,30 @@ func linkArguments(args []string) (output, id string) {
 	return output, id
 }
 
-// copyProgram copies a file and then renames it, so that concurrent builds never see a partial copy.
-func copyProgram(from, to string) error {
+// copyProgram copies a file and then renames it, so that concurrent builds never see a partial copy. With durable, that also
+// holds after a crash of the machine.
+func copyProgram(from, to string, durable bool) error {
 	source, err := os.Open(from)
 	if err != nil {
 		return err
 	}
 	defer source.Close()
-	partial := fmt.Sprintf("%s.%d", to, os.Getpid())
-	target, err := os.OpenFile(partial, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o755)
+	target, err := os.CreateTemp(filepath.Dir(to), "partial-")
 	if err != nil {
 		return err
 	}
-	defer os.Remove(partial)
+	defer os.Remove(target.Name())
 	_, err = io.Copy(target, source)
-	if err := errors.Join(err, target.Close()); err != nil {
+	if err == nil && durable {
+		err = target.Sync()
+	}
+	if err := errors.Join(err, target.Chmod(0o755), target.Close()); err != nil {
 		return err
 	}
-	return os.Rename(partial, to)
+	return os.Rename(target.Name(), to)
 }
 
-// evict deletes the least recently used files that exceed the limit.
+// evict deletes the least recently used files until the cache fits its limit.
 func (c cache) evict() {
 	entries, _ := os.ReadDir(c.dir)
 	var files []fs.FileInfo

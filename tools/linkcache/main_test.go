@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -70,7 +71,19 @@ func TestOnlyUnchangedBinariesAreReused(t *testing.T) {
 	expect("disabled cache", run("one", "", "FLEET_LINK_CACHE_GB=0"), "one")
 	expect("unwritable cache", run("one", "", "XDG_CACHE_HOME="+cached[0]), "one")
 	expect("invalid limit", run("one", "", "FLEET_LINK_CACHE_GB=lots"), `build failed: linkcache: FLEET_LINK_CACHE_GB is "lots"`)
-	expect("failed link", run("one", "-no-such-flag"), "build failed")
+}
+
+func TestAFailedLinkIsReportedAndNotCached(t *testing.T) {
+	c, dir := cache{dir: t.TempDir(), limit: 100}, t.TempDir()
+	link := filepath.Join(dir, "link")
+	must(t, os.WriteFile(link, []byte("#!/bin/sh\necho partial >\"$2\"\nexit 3\n"), 0o755))
+	err := c.run(link, []string{"-o", filepath.Join(dir, "program"), "-buildid=id"})
+	if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != 3 {
+		t.Errorf("got %v, want exit status 3", err)
+	}
+	if cached, err := os.ReadDir(c.dir); err != nil || len(cached) > 0 {
+		t.Errorf("got %v, %v, want an empty cache", cached, err)
+	}
 }
 
 func TestLeastRecentlyUsedBinariesAreEvicted(t *testing.T) {
