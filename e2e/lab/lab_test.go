@@ -22,7 +22,11 @@ import (
 // patience is several times what anything here takes on a busy machine.
 const patience = 90 * time.Second
 
-func TestMain(m *testing.M) { os.Exit(Main(m)) }
+func TestMain(m *testing.M) {
+	// These tests check slots that they have just released. Concurrent suites would take the low ones at once.
+	firstSlot = slots - 8
+	os.Exit(Main(m))
+}
 
 func hub(t *testing.T) *ControlPlane { return Shared(t, "hub", WithAudit()) }
 

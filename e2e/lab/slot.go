@@ -37,11 +37,17 @@ type slot struct {
 	lock   *os.File
 }
 
+// firstSlot is where the search for a free slot starts.
+var firstSlot = 0
+
 // takeSlot takes the preferred slot if it is free (a restart keeps its address), any other otherwise.
 func takeSlot(preferred int) (*slot, error) {
+	if preferred < 0 {
+		preferred = firstSlot
+	}
 	var last error
 	for i := range slots {
-		s, err := trySlot((max(preferred, 0) + i) % slots)
+		s, err := trySlot((preferred + i) % slots)
 		if err == nil {
 			return s, nil
 		}
