@@ -81,7 +81,7 @@ func (s *Stage) InstallHub(ctx context.Context, values map[string]any) error {
 	return s.UpgradeHub(ctx, values)
 }
 
-// UpgradeHub is InstallHub without the fleet-crd chart, which is expensive to upgrade.
+// UpgradeHub installs or upgrades only the fleet chart, which is much faster than InstallHub. The CRDs must exist.
 func (s *Stage) UpgradeHub(ctx context.Context, values map[string]any) error {
 	all := map[string]any{
 		"apiServerURL": s.HubURL,

@@ -17,7 +17,7 @@ import (
 func awaitServed(ctx context.Context, cluster *Cluster) error {
 	client, err := metadata.NewForConfig(cluster.Config) // the schemas are large
 	if err != nil {
-		return fmt.Errorf("clients of %s: %w", cluster.Name, err)
+		return fmt.Errorf("creating a metadata client for %s: %w", cluster.Name, err)
 	}
 	definitions, err := client.Resource(Definitions).List(ctx, metav1.ListOptions{})
 	if err != nil {

@@ -53,7 +53,7 @@ func TestRequestsThatLeadToNothingGoAndLeaveNothing(t *testing.T) {
 
 	ctx, cancel := context.WithTimeout(t.Context(), shortest+patience)
 	defer cancel()
-	require.NoError(t, stage.Await(ctx, "requests that lead to nothing to be gone", func(ctx context.Context) (bool, string, error) {
+	require.NoError(t, stage.AwaitEvery(ctx, 250*time.Millisecond, "requests that lead to nothing to be gone", func(ctx context.Context) (bool, string, error) {
 		list, err := stage.List[fleet.ClusterRegistration](ctx, b.Hub, stage.Registrations, p.workspace)
 		return len(list) == 1, describe(list), err
 	}))

@@ -58,7 +58,7 @@ func TestATokenGoesWithEverythingAtItsEnd(t *testing.T) {
 	account := names.Account(token.Name, string(token.UID))
 
 	kube := b.Hub.Kube
-	await(t, "everything of the token to be gone", func(ctx context.Context) (bool, string, error) {
+	require.NoError(t, stage.AwaitEvery(until(t), 200*time.Millisecond, "everything of the token to be gone", func(ctx context.Context) (bool, string, error) {
 		_, secret := kube.CoreV1().Secrets(p.workspace).Get(ctx, "short", metav1.GetOptions{})
 		_, sa := kube.CoreV1().ServiceAccounts(stage.RegistrationNamespace).Get(ctx, account, metav1.GetOptions{})
 		_, role := kube.RbacV1().Roles(p.workspace).Get(ctx, names.ImportRole(account), metav1.GetOptions{})
@@ -66,7 +66,7 @@ func TestATokenGoesWithEverythingAtItsEnd(t *testing.T) {
 		token, err := stage.Get[fleet.ClusterRegistrationToken](ctx, b.Hub, stage.Tokens, p.workspace, "short")
 		gone := token == nil && apierrors.IsNotFound(secret) && apierrors.IsNotFound(sa) && apierrors.IsNotFound(role) && apierrors.IsNotFound(binding)
 		return gone, fmt.Sprintf("token %v, secret %v, account %v, role %v, binding %v", token != nil, secret, sa, role, binding), err
-	})
+	}))
 	require.GreaterOrEqual(t, time.Since(token.CreationTimestamp.Time), life, "it ended before its time")
 }
 

@@ -32,11 +32,12 @@ func TestANamespaceThatIsSeenBeforeItsClusterStays(t *testing.T) {
 
 	// Patches keep the hub busy until all newcomers exist.
 	var created atomic.Bool
+	rounds := reduced(t, "minimum rounds of patches:", 25, 100)
 	flood, ctx := errgroup.WithContext(t.Context())
 	busy := b.Hub.Dynamic.Resource(stage.Clusters).Namespace(p.workspace)
 	for i := range 20 {
 		flood.Go(func() error {
-			for n := 0; !created.Load(); n++ {
+			for n := 0; n < rounds || !created.Load(); n++ {
 				patch := fmt.Sprintf(`{"metadata":{"labels":{"round":"%d"}}}`, n)
 				if _, err := busy.Patch(ctx, fmt.Sprintf("busy-%d", i), types.MergePatchType, []byte(patch), metav1.PatchOptions{}); err != nil {
 					return err
