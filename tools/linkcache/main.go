@@ -31,7 +31,7 @@ func main() {
 	setting := cmp.Or(os.Getenv("FLEET_LINK_CACHE_GB"), "12")
 	gigabytes, err := strconv.ParseUint(setting, 10, 16)
 	if err != nil {
-		log.Fatalf("FLEET_LINK_CACHE_GB is %q: set it to a whole number of gigabytes, or to 0 to disable the cache", setting)
+		log.Fatalf("FLEET_LINK_CACHE_GB is %q: set it to a whole number of gigabytes up to 65535, or to 0 to disable the cache", setting)
 	}
 	var c cache
 	if dir, err := os.UserCacheDir(); err == nil {
