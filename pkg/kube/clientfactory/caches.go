@@ -27,8 +27,9 @@ import (
 // caches is lasso's cache factory, which knows in addition what was asked of it, and keeps managedFields out of memory.
 type caches struct {
 	cache.SharedCacheFactory
-	options *cache.SharedCacheFactoryOptions
-	shard   shard.Shard
+	options   *cache.SharedCacheFactoryOptions
+	shard     shard.Shard
+	compactor compactor
 
 	lock  sync.Mutex
 	known map[schema.GroupVersionKind]cached
@@ -43,7 +44,7 @@ type cached struct {
 }
 
 func newCaches(factory cache.SharedCacheFactory, options *cache.SharedCacheFactoryOptions) *caches {
-	return &caches{SharedCacheFactory: factory, options: options, known: map[schema.GroupVersionKind]cached{}}
+	return &caches{SharedCacheFactory: factory, options: options, compactor: newCompactor(), known: map[schema.GroupVersionKind]cached{}}
 }
 
 // ForResourceKind is what controllers call to get their cache.
@@ -67,7 +68,7 @@ func (c *caches) trim(obj any) (any, error) {
 		if !c.shard.Owns(bd) {
 			bd.Status.Resources = nil
 		}
-		compact(bd)
+		c.compactor.compact(bd)
 	}
 	return TrimForCache(obj)
 }

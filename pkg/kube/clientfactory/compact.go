@@ -2,38 +2,65 @@ package clientfactory
 
 import (
 	"reflect"
+	"slices"
 	"unique"
+
+	"k8s.io/utils/lru"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 )
 
-// compact makes a BundleDeployment smaller without changing its value. They are most of a large hub's memory, and those of
-// one Bundle repeat the same strings. Sharing is safe because cached objects are never modified.
-func compact(bd *fleet.BundleDeployment) {
+// comparedBundles limits the Bundles whose latest BundleDeployment a compactor remembers.
+const comparedBundles = 256
+
+// compactor makes BundleDeployments smaller without changing their value. They are most of a large hub's memory, and those of
+// one Bundle repeat the same strings and fields. Sharing is safe because cached objects are never modified.
+type compactor struct {
+	latest *lru.Cache // by name, which is the Bundle's
+}
+
+func newCompactor() compactor { return compactor{latest: lru.New(comparedBundles)} }
+
+func (c compactor) compact(bd *fleet.BundleDeployment) {
+	known, _ := c.latest.Get(bd.Name)
+	other, ok := known.(*fleet.BundleDeployment)
+	if !ok {
+		other = &fleet.BundleDeployment{}
+	}
 	spec, status := &bd.Spec, &bd.Status
-	if reflect.DeepEqual(&spec.StagedOptions, &spec.Options) {
-		spec.StagedOptions = spec.Options
-	}
+	share(&spec.Options, &other.Spec.Options)
+	share(&spec.StagedOptions, &spec.Options)
+	share(&bd.Annotations, &other.Annotations)
+	share(&bd.Finalizers, &other.Finalizers)
+	share(&status.Running, &other.Status.Running)
 	intern(&bd.Name, &bd.Namespace, &spec.DeploymentID, &spec.StagedDeploymentID, &status.AppliedDeploymentID, &status.Release)
-	if bd.Labels != nil {
-		labels := make(map[string]string, len(bd.Labels))
-		for key, value := range bd.Labels {
-			intern(&key, &value)
-			labels[key] = value
+	bd.Labels = internMap(bd.Labels)
+	if !share(&status.Conditions, &other.Status.Conditions) {
+		status.Conditions = slices.Clone(status.Conditions) // it may be shared already: a list is transformed twice
+		for i := range status.Conditions {
+			c := &status.Conditions[i]
+			intern(&c.Type, &c.LastUpdateTime, &c.LastTransitionTime)
 		}
-		bd.Labels = labels
 	}
-	for i := range bd.Finalizers {
-		intern(&bd.Finalizers[i])
+	if !share(&status.Resources, &other.Status.Resources) {
+		status.Resources = slices.Clone(status.Resources)
+		for i := range status.Resources {
+			r := &status.Resources[i]
+			intern(&r.APIVersion, &r.Kind, &r.Namespace, &r.Name)
+		}
 	}
-	for i := range status.Conditions {
-		c := &status.Conditions[i]
-		intern(&c.Type, &c.LastUpdateTime, &c.LastTransitionTime)
+	if !ok || len(status.Conditions) > 0 || len(other.Status.Conditions) == 0 { // a new one has no status to share
+		c.latest.Add(bd.Name, bd)
 	}
-	for i := range status.Resources {
-		r := &status.Resources[i]
-		intern(&r.APIVersion, &r.Kind, &r.Namespace, &r.Name)
+}
+
+// share replaces a value with an equal one, and reports whether it did.
+func share[T any](value, other *T) bool {
+	equal := reflect.DeepEqual(value, other)
+	if equal {
+		*value = *other
 	}
+	return equal
 }
 
 // intern replaces each string with the copy that equal strings got since the last garbage collection.
@@ -41,4 +68,16 @@ func intern(strings ...*string) {
 	for _, s := range strings {
 		*s = unique.Make(*s).Value()
 	}
+}
+
+func internMap(m map[string]string) map[string]string {
+	if m == nil {
+		return nil
+	}
+	interned := make(map[string]string, len(m))
+	for key, value := range m {
+		intern(&key, &value)
+		interned[key] = value
+	}
+	return interned
 }
