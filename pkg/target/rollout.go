@@ -55,7 +55,8 @@ type Plan struct {
 // Rollout plans the next pass: which deployments are made, staged and released. An error is a limit of
 // spec.rolloutStrategy that cannot be read; nothing changes until it is mended.
 func Rollout(bundle *fleet.Bundle, placements []Placement) (Plan, error) {
-	placements = slices.SortedFunc(slices.Values(placements), func(a, b Placement) int {
+	placements = slices.Clone(placements)
+	slices.SortFunc(placements, func(a, b Placement) int {
 		return cmp.Or(cmp.Compare(a.Cluster.Namespace, b.Cluster.Namespace), cmp.Compare(a.Cluster.Name, b.Cluster.Name))
 	})
 	r, err := newRollout(bundle, placements)

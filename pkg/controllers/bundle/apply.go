@@ -101,6 +101,7 @@ func (h *handler) applyOne(c change) error {
 		if err != nil {
 			return err
 		}
+		written.ManagedFields = nil // as in the cache
 		h.deployments.Created(written)
 		before := c.place.deployment
 		c.place.deployment = written

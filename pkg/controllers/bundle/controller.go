@@ -79,6 +79,7 @@ type handler struct {
 	contents  *kube.Recent[*fleet.Content]
 	manifests *cache.LRUExpireCache
 	slots     chan struct{}
+	writes    writeQueue
 	waker     *kube.Waker
 	removals  *removal.Store
 	state     state
@@ -124,6 +125,7 @@ func Register(ctx context.Context, deps Deps) {
 func (h *handler) onChange(key string, bundle *fleet.Bundle) (*fleet.Bundle, error) {
 	h.waker.Started()
 	defer h.enqueueDependents(key)
+	defer h.releaseWrites(key)
 	if claimed, err := h.claim(key, bundle); !claimed {
 		return bundle, err
 	}

@@ -91,7 +91,7 @@ func decideOne(in *input, t target.Target, step target.Step, p *place) (change, 
 		return change{}, false, nil
 	}
 	seen := seenAs(in, t, step, p)
-	if seen == p.settled {
+	if seen != 0 && seen == p.settled {
 		return change{}, false, nil
 	}
 	build := deployment.Input{

@@ -111,6 +111,9 @@ func (h *handler) deliver(in *input) error {
 		return err
 	}
 	h.remember(in)
+	if out.queued {
+		return out.retry
+	}
 	adopting := h.stillAdopting(in.bundle, out)
 	if !in.still {
 		if out.removalPaused = paused; paused == nil {
@@ -202,6 +205,8 @@ type outcome struct {
 	retry error
 	// more says that the rollout may go on at once, behind that something is not as the cache had it.
 	more, behind bool
+	// queued is set if the writes wait in the writeQueue, which requeues the Bundle.
+	queued bool
 	// removalPaused explains which removals need confirmation.
 	removalPaused error
 	// deferredRemovals counts those that wait for a deployment window.
@@ -221,6 +226,9 @@ func (h *handler) roll(in *input) (outcome, error) {
 			return out, err
 		}
 		out.decision = d
+		if out.queued = len(d.changes) >= maxWrites && !h.writes.admit(in.bundle.Namespace+"/"+in.bundle.Name); out.queued {
+			break
+		}
 		result := h.applyAll(d.changes)
 		out.created += result.created
 		out.more = d.plan.More && result.created > 0

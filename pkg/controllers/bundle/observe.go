@@ -51,7 +51,7 @@ type place struct {
 	// copies are what is copied to the cluster.
 	copies copies
 	// settled is what the deployment was last found to be in order for.
-	settled settled
+	settled uint64
 	// dependency and unsupported say why the new version is only staged: a dependency is outdated, or the agent lacks a capability.
 	dependency, unsupported string
 	// mayConfirm is set if the Bundle is known to be newer than the backup that caused a hold.
@@ -280,7 +280,7 @@ func (h *handler) place(bundle *fleet.Bundle, c *fleet.Cluster, deployments map[
 		p.blocked = clone.Message(c)
 	}
 	if p.deployment != nil {
-		p.settled = h.state.deployments.get(p.deployment.UID).settled
+		p.settled = h.state.settled.get(p.deployment.UID)
 	}
 	p.secret, err = h.valuesOf(p.namespace, bundle.Name, p.deployment)
 	return p, err

@@ -1,6 +1,8 @@
 package bundle
 
 import (
+	"hash/maphash"
+
 	"github.com/rancher/fleet/pkg/target"
 )
 
@@ -23,10 +25,12 @@ type settled struct {
 	copiesDue       bool
 }
 
-// seenAs is what a deployment would be settled as.
-func seenAs(in *input, t target.Target, step target.Step, p *place) settled {
+var settledSeed = maphash.MakeSeed()
+
+// seenAs returns the hash of a deployment's settled inputs, which takes a twentieth of their memory.
+func seenAs(in *input, t target.Target, step target.Step, p *place) uint64 {
 	if p.deployment == nil {
-		return settled{step: step}
+		return 0
 	}
 	step.Wait = ""
 	s := settled{
@@ -38,14 +42,14 @@ func seenAs(in *input, t target.Target, step target.Step, p *place) settled {
 	if p.secret != nil {
 		s.secret = p.secret.ResourceVersion
 	}
-	return s
+	return maphash.Comparable(settledSeed, s)
 }
 
 // remember keeps what was found to be in order.
 func (h *handler) remember(in *input) {
 	for _, p := range in.places {
-		if p.deployment != nil && p.settled.deployment != "" {
-			h.state.deployments.update(p.deployment.UID, func(s *deploymentState) { s.settled = p.settled })
+		if p.deployment != nil && p.settled != 0 {
+			h.state.settled.set(p.deployment.UID, p.settled)
 		}
 	}
 }

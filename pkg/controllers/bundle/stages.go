@@ -132,7 +132,7 @@ func (h *handler) rollStages(in *input) (outcome, error) {
 	}
 	out, err := h.roll(in)
 	out.created, out.retry = out.created+kept.created, errors.Join(out.retry, kept.retry)
-	out.more, out.behind = out.more || kept.more, out.behind || kept.behind
+	out.more, out.behind, out.queued = out.more || kept.more, out.behind || kept.behind, out.queued || kept.queued
 	return out, err
 }
 

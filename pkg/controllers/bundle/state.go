@@ -12,6 +12,7 @@ import (
 type state struct {
 	bundles     table[string, bundleState] // by namespace/name
 	deployments table[types.UID, deploymentState]
+	settled     table[types.UID, uint64]              // by BundleDeployment, the hash of the inputs for which it last needed no write
 	contents    table[types.UID, int64]               // the first generation of each Content that is not verified yet
 	sweeps      table[string, sweep]                  // by cluster namespace
 	dependents  table[string, []types.NamespacedName] // the Bundles to requeue after a dependency is reconciled
@@ -31,9 +32,8 @@ type bundleState struct {
 }
 
 type deploymentState struct {
-	settled        settled // the inputs for which it last needed no write
-	configMapsRead string  // the resourceVersion at which its copied ConfigMaps were checked
-	hold           hold    // when it was first seen held after a restore
+	configMapsRead string // the resourceVersion at which its copied ConfigMaps were checked
+	hold           hold   // when it was first seen held after a restore
 }
 
 // table is a map for concurrent use.

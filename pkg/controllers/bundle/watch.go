@@ -72,6 +72,7 @@ func (h *handler) onDeployment(before, now *fleet.BundleDeployment) {
 				h.deployments.Seen(bd) // it may have moved to another shard, and may move back
 			}
 			h.state.deployments.delete(bd.UID)
+			h.state.settled.delete(bd.UID)
 			delay = soon
 		} else {
 			h.deployments.Seen(now)

@@ -1,0 +1,59 @@
+package bundle
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// busyWorld has the given number of clusters, and other Bundles that take up all places in the write queue.
+func busyWorld(t *testing.T, clusters int) *world {
+	w := newWorld(t)
+	for i := range clusters {
+		w.addCluster(fmt.Sprint("c", i), prod)
+	}
+	w.bundles.Add(newBundle())
+	for i := range maxLargeRollouts {
+		require.True(t, w.h.writes.admit(fmt.Sprint("other/", i)))
+	}
+	return w
+}
+
+func TestSmallRolloutIsNotQueued(t *testing.T) {
+	w := busyWorld(t, maxWrites-1)
+
+	w.mustLook()
+
+	require.NotNil(t, w.deployment("c0"))
+}
+
+func TestLargeRolloutWaitsForItsTurn(t *testing.T) {
+	w := busyWorld(t, maxWrites)
+
+	w.mustLook()
+	require.Nil(t, w.deployment("c0"))
+	require.Zero(t, w.status().ObservedGeneration)
+	require.False(t, w.woken())
+	require.False(t, w.h.writes.admit("other/later"))
+
+	w.h.releaseWrites("other/0")
+	require.True(t, w.woken())
+	w.mustLook()
+	require.Equal(t, maxWrites, w.status().Summary.DesiredReady)
+	require.NotNil(t, w.deployment("c0"))
+	require.True(t, w.h.writes.admit("other/later"))
+}
+
+func TestDeletedBundlePassesItsTurnOn(t *testing.T) {
+	w := busyWorld(t, 0)
+	require.False(t, w.h.writes.admit(workspace+"/deleted"))
+	require.False(t, w.h.writes.admit(workspace+"/"+app))
+	w.h.releaseWrites("other/0")
+	require.False(t, w.woken())
+
+	_, err := w.h.onChange(workspace+"/deleted", nil)
+
+	require.NoError(t, err)
+	require.True(t, w.woken())
+}
