@@ -2,8 +2,12 @@ package safetext
 
 import "strings"
 
-// maxAdvice is the longest clause after a cause that Shorten takes for advice.
-const maxAdvice = 200
+const (
+	// maxAdvice is the longest clause after a cause that Shorten takes for advice.
+	maxAdvice = 200
+	// maxWord is the longest word that Shorten does not cut. Of a long name, URL or JSON value, a part is better than nothing.
+	maxWord = 24
+)
 
 // Shorten limits an error message to limit bytes and keeps its cause. Messages read "object: context: cause; advice", so it
 // removes the middle, and also the advice if that would displace the cause.
@@ -20,8 +24,34 @@ func Shorten(message string, limit int) string {
 	tail := len(message) - (room - head)
 	if cause := strings.LastIndex(message, ": "); cause >= 0 && cause < tail {
 		if n := strings.Index(message[cause:], "; "); n >= 0 && len(message)-cause-n <= maxAdvice {
-			return Shorten(strings.ToValidUTF8(message[:max(cause+n, limit-len(end))], ""), limit-len(end)) + end
+			if limit -= len(end); cause+n < limit {
+				return firstWords(message, limit) + end
+			}
+			return Shorten(strings.ToValidUTF8(message[:cause+n], ""), limit) + end
+		}
+		if missing := tail - cause - len(": "); missing > 0 && missing <= head/2 {
+			head, tail = head-missing, tail-missing
 		}
 	}
-	return strings.ToValidUTF8(message[:head]+gap+message[tail:], "")
+	if start, end := wordAt(message, tail); start < tail && end < len(message) {
+		tail = end
+	}
+	return firstWords(message, head) + gap + strings.TrimLeft(strings.ToValidUTF8(message[tail:], ""), " ")
+}
+
+// firstWords returns at most limit bytes of a longer text.
+func firstWords(text string, limit int) string {
+	if start, end := wordAt(text, limit); start > 0 && end > limit {
+		limit = start
+	}
+	return strings.TrimRight(strings.ToValidUTF8(text[:limit], ""), " ")
+}
+
+// wordAt returns the bounds of the word around an index, or the index twice if that word is too long.
+func wordAt(text string, i int) (start, end int) {
+	rest, _, _ := strings.Cut(text[i:], " ")
+	if start, end = strings.LastIndexByte(text[:i], ' ')+1, i+len(rest); end-start > maxWord {
+		return i, i
+	}
+	return start, end
 }

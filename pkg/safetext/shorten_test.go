@@ -27,6 +27,18 @@ func TestShortenKeepsTheCause(t *testing.T) {
 	assert.NotContains(t, StableError(context+"Bearer "+strings.Repeat("secret", 500), 50), "secret")
 }
 
+func TestShortenKeepsWordsWhole(t *testing.T) {
+	const cause = "yaml: line 3: could not find the expected closing bracket of this list"
+	message := "Bundle shop: error while running post render on files: error converting YAML to JSON: " + cause
+	for _, message := range []string{message, message + "; correct the manifest and push another commit"} {
+		for limit := 80; limit < len(message); limit++ {
+			short := Shorten(message, limit)
+			assert.Contains(t, short, "could not find the expected closing bracket of this list", limit)
+			assert.Subset(t, strings.Fields(strings.ReplaceAll(message, ";", "")), strings.Fields(strings.NewReplacer("...", "", ";", "").Replace(short)), short)
+		}
+	}
+}
+
 func TestShortenObeysTheLimit(t *testing.T) {
 	random, pieces := rand.New(rand.NewPCG(1, 2)), []string{": ", "; ", "é", "🚢", "word", " "}
 	for range 5000 {
