@@ -79,14 +79,7 @@ func printBundles(out io.Writer, rows []delivery.Row, namespace string, now time
 
 // readNamedBundle reads the facts of the bundle that the command's argument names.
 func readNamedBundle(c *cli.Context) (h *hub, facts delivery.Facts, err error) {
-	typed, err := typedNames(c, 1, 1, "the NAME of one bundle")
-	if err != nil {
-		return nil, facts, err
-	}
-	if h, err = connect(c); err != nil {
-		return nil, facts, err
-	}
-	bundle, err := find[fleet.Bundle](c.Context, h.raw(), kindBundle, h.in(c, typed[0]))
+	h, bundle, err := findNamed[fleet.Bundle](c, kindBundle)
 	if err == nil {
 		facts, err = readBundle(c.Context, h, bundle)
 	}

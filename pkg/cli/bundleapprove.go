@@ -26,32 +26,20 @@ func bundleApproveCommand() *cli.Command {
 		Flags: append(workspaceFlags(),
 			&cli.StringFlag{Name: "partition", Usage: "`NAME` of the partition; by default the one that is waiting"},
 			&cli.Int64Flag{Name: "revision", Usage: "fail unless the current version is revision `N` of the bundle's history", DefaultText: "any"}),
-		Action: approveBundle,
+		Action: withBundle(approveBundle),
 	}
 }
 
-func approveBundle(c *cli.Context) error {
-	args, err := typedNames(c, 1, 1, "the NAME of one bundle")
-	if err != nil {
-		return err
-	}
-	h, err := connect(c)
-	if err != nil {
-		return err
-	}
-	o := h.in(c, args[0])
-	bundle, err := find[fleet.Bundle](c.Context, h.raw(), kindBundle, o)
-	if err != nil {
-		return err
-	}
+func approveBundle(c *cli.Context, h *hub, bundle *fleet.Bundle) error {
+	o := object{bundle.Namespace, bundle.Name}
 	partition, err := partitionToApprove(bundle, c.String("partition"))
 	if err != nil {
-		return fmt.Errorf("bundle %s: %w", o, err)
+		return err
 	}
 	rollout := bundle.Status.Rollout
 	number, version := rolloutRevision(bundle)
 	if c.IsSet("revision") && c.Int64("revision") != number {
-		return fmt.Errorf("bundle %s: not approved, because the current version is %s: see `fleet bundle history %s`", o, version, o)
+		return fmt.Errorf("not approved, because the current version is %s: see `fleet bundle history %s`", version, o)
 	}
 	what := fmt.Sprintf("Bundle %s: %s for partition %.64q", o, version, partition)
 	if user := stages.Approver(bundle, rollout, partition); user != "" {
@@ -65,7 +53,7 @@ func approveBundle(c *cli.Context) error {
 	user := review.Status.UserInfo.Username
 	key, value := stages.Approval(bundle, rollout, partition, user)
 	if err := h.patch(c.Context, kindBundle, bundle, map[string]any{"metadata": map[string]any{"annotations": map[string]string{key: value}}}); err != nil {
-		return fmt.Errorf("approving bundle %s: %w", o, err)
+		return fmt.Errorf("storing the approval: %w", err)
 	}
 	_, err = fmt.Fprintf(c.App.Writer, "%s approved by %s.\n", what, printable(user, maxSentence))
 	return err
@@ -90,7 +78,7 @@ func partitionToApprove(bundle *fleet.Bundle, name string) (string, error) {
 	case rollout == nil || bundle.Status.ObservedGeneration != bundle.Generation:
 		return "", errors.New("the hub has not started to roll out the latest change: check it with `fleet bundle explain`, and try again")
 	case rollout.Reason == stages.ReasonRolledBack || rollout.Reason == fleet.BundleReasonRolloutFailed:
-		return "", fmt.Errorf("the version cannot be approved: %s", printable(rollout.Message, maxSentence))
+		return "", fmt.Errorf("the version cannot be approved: %s", shortened(rollout.Message, maxSentence))
 	case name != "":
 		return name, nil
 	case len(names) == 1:

@@ -102,15 +102,7 @@ func deploymentsOf(ctx context.Context, h *hub, source object) ([]*fleet.BundleD
 }
 
 func explainGitRepo(c *cli.Context) error {
-	args, err := typedNames(c, 1, 1, "the NAME of one GitRepo")
-	if err != nil {
-		return err
-	}
-	h, err := connect(c)
-	if err != nil {
-		return err
-	}
-	repo, err := find[fleet.GitRepo](c.Context, h, kindGitRepo, h.in(c, args[0]))
+	h, repo, err := findNamed[fleet.GitRepo](c, kindGitRepo)
 	if err != nil {
 		return err
 	}
@@ -136,7 +128,8 @@ func explainGitRepo(c *cli.Context) error {
 	} else if err != nil {
 		return fmt.Errorf("listing BundleDeployments: %w", err)
 	}
-	if e.Applied, err = forEyes(delivery.AppliedCommits(repo, commits, deployments)); err != nil {
+	e.Applied = delivery.AppliedCommits(repo, commits, deployments)
+	if e, err = forEyes(e); err != nil {
 		return err
 	}
 	return present(c, e, func(out io.Writer) error { return printGitRepo(out, e, time.Now()) })

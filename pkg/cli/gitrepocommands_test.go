@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/rancher/wrangler/v3/pkg/genericcondition"
@@ -277,6 +278,36 @@ func TestGitRepoSyncPauseAndResume(t *testing.T) {
 	})(h)
 	output(t, 1, "gitrepo resume apps")
 	assert.False(t, stored[fleet.Bundle](h, "Bundle", "fleet-default", "app").Spec.Paused, "no sync resumes a recreated Bundle")
+}
+
+func TestGitRepoSyncShowsTheOutcome(t *testing.T) {
+	h := hubWithReadyBundle(t)
+	for _, test := range []struct {
+		states      []string
+		flags, want string
+	}{
+		{[]string{"ErrApplied", "Pending", "ErrApplied", ""}, "", "Ready, 2/2 clusters ready$"},
+		{[]string{"", "NotReady"}, " --timeout 600ms", "NotReady, .* `fleet bundle wait -n fleet-default -l fleet.cattle.io/repo-name=apps`"},
+	} {
+		var reads atomic.Int32
+		h.runGitJob("apps", func(s *fleet.GitRepoStatus) {
+			readyStatus(s)
+			if s.Display.State = test.states[min(int(reads.Add(1)), len(test.states))-1]; s.Display.State != "" {
+				s.Conditions[0].Status = corev1.ConditionFalse
+			}
+		})
+		assert.Regexp(t, test.want, output(t, 0, "gitrepo sync apps"+test.flags))
+	}
+}
+
+func TestCommandsReadLargeCABundles(t *testing.T) {
+	h, ca := newSourceHub(t), bytes.Repeat([]byte("certificate"), maxError)
+	meta := metav1.ObjectMeta{Namespace: "fleet-default", Name: "app"}
+	h.put("GitRepo", &fleet.GitRepo{ObjectMeta: meta, Spec: fleet.GitRepoSpec{CABundle: ca}})
+	h.put("HelmOp", &fleet.HelmOp{ObjectMeta: meta})
+	h.put("Bundle", aBundle("x", func(b *fleet.Bundle) { b.Spec.HelmOpOptions = &fleet.BundleHelmOptions{CABundle: ca} }))
+	assert.Contains(t, output(t, 0, "gitrepo explain app"), "GitRepo fleet-default/app")
+	assert.Contains(t, output(t, 0, "helmop explain app"), "Bundles (see")
 }
 
 // withVolume reports a ready claim and an unready Deployment on cluster one.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/urfave/cli/v2"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
@@ -18,10 +19,15 @@ import (
 	"github.com/rancher/fleet/pkg/internal/revision"
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/kube/userclient"
+	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/safetext"
 )
 
-const flagNoWait = "no-wait"
+const (
+	flagNoWait = "no-wait"
+	// outcomeTimeout is how long sync and resume wait for the clusters after the Bundles are stored.
+	outcomeTimeout = 10 * time.Second
+)
 
 func syncWaitFlags() []cli.Flag {
 	return []cli.Flag{
@@ -35,8 +41,8 @@ func gitRepoSyncCommand() *cli.Command {
 		Name:      "sync",
 		Usage:     "Fetch a GitRepo's repository now",
 		ArgsUsage: "NAME",
-		Description: "Waits until the Bundles are updated; `fleet bundle wait` waits for the clusters. Without --force, unchanged\n" +
-			"bundles are not redeployed. Only a real change ends a rollback.\n\n" +
+		Description: "Waits until the Bundles are updated, and up to 10 seconds more for the clusters; `fleet bundle wait` waits longer.\n" +
+			"Without --force, unchanged bundles are not redeployed. Only a real change ends a rollback.\n\n" +
 			"Examples:\n\n   fleet gitrepo sync shop\n   fleet gitrepo sync shop --force",
 		Flags: slices.Concat(workspaceFlags(), syncWaitFlags(), []cli.Flag{outputFlag(),
 			&cli.BoolFlag{Name: "force", Usage: "also redeploy unchanged bundles, by raising forceSyncGeneration"}}),
@@ -82,32 +88,6 @@ func gitRepoResumeCommand() *cli.Command {
 	}
 }
 
-// withGitRepo reads the GitRepo that the argument names, unchanged.
-func withGitRepo(action func(*cli.Context, *hub, *fleet.GitRepo) error) cli.ActionFunc {
-	return func(c *cli.Context) error {
-		args, err := typedNames(c, 1, 1, "the NAME of one GitRepo")
-		if err == nil && c.IsSet(flagTimeout) {
-			err = checkTimeout(c)
-		}
-		if err != nil {
-			return err
-		}
-		h, err := connect(c)
-		if err != nil {
-			return err
-		}
-		o := h.in(c, args[0])
-		repo, err := find[fleet.GitRepo](c.Context, h.raw(), kindGitRepo, o)
-		if err != nil {
-			return err
-		}
-		if err := action(c, h, repo); err != nil {
-			return fmt.Errorf("GitRepo %s: %w", o, err)
-		}
-		return nil
-	}
-}
-
 func syncGitRepo(c *cli.Context, h *hub, repo *fleet.GitRepo, spec map[string]any, requested, done string) error {
 	if err := requestSync(c.Context, h, repo, spec); err != nil {
 		return err
@@ -115,10 +95,31 @@ func syncGitRepo(c *cli.Context, h *hub, repo *fleet.GitRepo, spec map[string]an
 	if c.Bool(flagNoWait) {
 		return presentGitRepo(c, repo, requested)
 	}
+	deadline := time.Now().Add(c.Duration(flagTimeout))
 	if err := awaitGitRepo(c, h, repo, func(context.Context) (string, error) { return syncProgress(repo) }); err != nil {
 		return fmt.Errorf("%s, but not synced: %w", requested, err)
 	}
+	if !awaitOutcome(c.Context, h, repo, min(outcomeTimeout, time.Until(deadline))) {
+		defer note(c, "To wait for the clusters, run `fleet bundle wait -n %s -l %s=%s`.", repo.Namespace, fleet.RepoLabel, names.LabelValue(repo.Name))
+	}
 	return presentGitRepo(c, repo, done)
+}
+
+// awaitOutcome reports whether the rollout reached a lasting state in time. A failure is not one, because the status shows that
+// of the previous version until the clusters have tried the new one.
+func awaitOutcome(ctx context.Context, h *hub, repo *fleet.GitRepo, timeout time.Duration) bool {
+	lasting := func() bool {
+		switch state := delivery.GitRepoRowOf(repo).State; state {
+		case string(fleet.Ready), string(fleet.Modified), fleet.BundleReasonWaitingForApproval, fleet.BundleReasonSoaking:
+			return true
+		default:
+			return repo.Spec.Paused && state != string(fleet.Pending)
+		}
+	}
+	return lasting() || wait.PollUntilContextTimeout(ctx, 250*time.Millisecond, timeout, false, func(ctx context.Context) (bool, error) {
+		err := refreshGitRepo(ctx, h, repo)
+		return lasting(), err
+	}) == nil
 }
 
 // pauseGitRepo pauses the Bundles itself, because a sync needs the Git server and a valid commit. The sync request makes sure
@@ -170,16 +171,23 @@ func requestSync(ctx context.Context, h *hub, repo *fleet.GitRepo, spec map[stri
 // awaitGitRepo keeps repo up to date until pending returns an empty status.
 func awaitGitRepo(c *cli.Context, h *hub, repo *fleet.GitRepo, pending func(context.Context) (string, error)) error {
 	return userclient.Wait(c.Context, c.Duration(flagTimeout), progressNotes(c), func(ctx context.Context) (string, error) {
-		now, err := readOne[fleet.GitRepo](ctx, h.raw(), kindGitRepo, object{repo.Namespace, repo.Name})
-		if err != nil {
+		if err := refreshGitRepo(ctx, h, repo); err != nil {
 			return "", err
 		}
-		if now.UID != repo.UID || now.DeletionTimestamp != nil {
-			return "", errors.New("it was deleted")
-		}
-		*repo = *now
 		return pending(ctx)
 	})
+}
+
+func refreshGitRepo(ctx context.Context, h *hub, repo *fleet.GitRepo) error {
+	now, err := readOne[fleet.GitRepo](ctx, h.raw(), kindGitRepo, object{repo.Namespace, repo.Name})
+	if err != nil {
+		return err
+	}
+	if now.UID != repo.UID || now.DeletionTimestamp != nil {
+		return errors.New("it was deleted")
+	}
+	*repo = *now
+	return nil
 }
 
 // progressNotes writes to stderr, so that stdout has only the result.

@@ -39,7 +39,7 @@ func helmOpCommand() *cli.Command {
 				ArgsUsage:   "NAME",
 				Description: "Examples:\n\n   fleet helmop explain shop\n   fleet helmop explain fleet-local/shop -o yaml",
 				Flags:       append(workspaceFlags(), outputFlag()),
-				Action:      explainHelmOp,
+				Action:      withNamed(kindHelmOp, explainHelmOp),
 			},
 		},
 	}
@@ -58,26 +58,17 @@ func printHelmOps(out io.Writer, rows []delivery.Row, namespace string, now time
 	})
 }
 
-func explainHelmOp(c *cli.Context) error {
-	args, err := typedNames(c, 1, 1, "the NAME of one HelmOp")
-	if err != nil {
-		return err
-	}
-	h, err := connect(c)
-	if err != nil {
-		return err
-	}
-	o := h.in(c, args[0])
-	op, err := find[fleet.HelmOp](c.Context, h, kindHelmOp, o)
-	if err != nil {
-		return err
-	}
+func explainHelmOp(c *cli.Context, h *hub, op *fleet.HelmOp) error {
+	o := object{op.Namespace, op.Name}
 	bundle, err := kube.Optional(readOne[fleet.Bundle](c.Context, h, kindBundle, o))
 	e := delivery.ExplainHelmOp(op, bundle)
 	if apierrors.IsForbidden(err) {
 		e.Unknown = []string{"you do not have permission to get Bundles in " + o.workspace}
 	} else if err != nil {
-		return fmt.Errorf("reading Bundle %s: %w", o, err)
+		return fmt.Errorf("reading its Bundle: %w", err)
+	}
+	if e, err = forEyes(e); err != nil {
+		return err
 	}
 	return present(c, e, func(out io.Writer) error {
 		t := &explainText{out: out, now: time.Now()}

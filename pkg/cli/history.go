@@ -48,29 +48,6 @@ func gitRepoHistoryCommand() *cli.Command {
 	}
 }
 
-// withBundle reads the Bundle that the command's argument names.
-func withBundle(action func(*cli.Context, *hub, *fleet.Bundle) error) cli.ActionFunc {
-	return func(c *cli.Context) error {
-		args, err := typedNames(c, 1, 1, "the NAME of one bundle")
-		if err != nil {
-			return err
-		}
-		h, err := connect(c)
-		if err != nil {
-			return err
-		}
-		o := h.in(c, args[0])
-		bundle, err := find[fleet.Bundle](c.Context, h.raw(), kindBundle, o)
-		if err != nil {
-			return err
-		}
-		if err := action(c, h, bundle); err != nil {
-			return fmt.Errorf("bundle %s: %w", o, err)
-		}
-		return nil
-	}
-}
-
 type revisionRow struct {
 	fleet.RevisionInfo
 	Clusters int  `json:"clusters"`

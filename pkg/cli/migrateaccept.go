@@ -26,15 +26,7 @@ func acceptCommand() *cli.Command {
 }
 
 func acceptHeldBundles(c *cli.Context) error {
-	args, err := typedNames(c, 1, 1, "the name of one GITREPO")
-	if err != nil {
-		return err
-	}
-	h, err := connect(c)
-	if err != nil {
-		return err
-	}
-	repo, err := find[fleet.GitRepo](c.Context, h, kindGitRepo, h.in(c, args[0]))
+	h, repo, err := findNamed[fleet.GitRepo](c, kindGitRepo)
 	if err != nil {
 		return err
 	}

@@ -24,46 +24,29 @@ func notifierCommand() *cli.Command {
 			Description: "The hub sends the message, so the test covers its network, proxy and trust settings. You need permission to\n" +
 				"patch the Notifier, but not to read its Secret.\n\nExamples:\n\n   fleet notifier test ops",
 			Flags:  append(workspaceFlags(), &cli.DurationFlag{Name: flagTimeout, Value: time.Minute, Usage: "how long to wait"}),
-			Action: testNotifier,
+			Action: withNamed(kindNotifier, testNotifier),
 		}},
 	}
 }
 
-func testNotifier(c *cli.Context) error {
-	args, err := typedNames(c, 1, 1, "the NAME of one Notifier")
+func testNotifier(c *cli.Context, h *hub, n *fleet.Notifier) error {
+	o, request := object{n.Namespace, n.Name}, time.Now().UTC().Format(time.RFC3339Nano)
+	if err := h.patch(c.Context, kindNotifier, n, map[string]any{"metadata": map[string]any{"annotations": map[string]string{fleet.NotifierTestAnnotation: request}}}); err != nil {
+		return err
+	}
+	err := userclient.Wait(c.Context, c.Duration(flagTimeout), progressNotes(c), func(ctx context.Context) (string, error) {
+		switch now, err := readOne[fleet.Notifier](ctx, h, kindNotifier, o); {
+		case err != nil:
+			return "", err
+		case now.Status.LastTest == nil || now.Status.LastTest.Request != request:
+			return "Waiting for Deployment fleet-controller to send the message.", nil
+		case now.Status.LastTest.Error != "":
+			return "", errors.New(now.Status.LastTest.Error)
+		}
+		return "", nil
+	})
 	if err == nil {
-		err = checkTimeout(c)
+		_, err = fmt.Fprintf(c.App.Writer, "Notifier %s: the receiver accepted the sample message\n", o)
 	}
-	if err != nil {
-		return err
-	}
-	h, err := connect(c)
-	if err != nil {
-		return err
-	}
-	o := h.in(c, args[0])
-	n, err := find[fleet.Notifier](c.Context, h, kindNotifier, o)
-	if err != nil {
-		return err
-	}
-	request := time.Now().UTC().Format(time.RFC3339Nano)
-	err = h.patch(c.Context, kindNotifier, n, map[string]any{"metadata": map[string]any{"annotations": map[string]string{fleet.NotifierTestAnnotation: request}}})
-	if err == nil {
-		err = userclient.Wait(c.Context, c.Duration(flagTimeout), progressNotes(c), func(ctx context.Context) (string, error) {
-			switch now, err := readOne[fleet.Notifier](ctx, h, kindNotifier, o); {
-			case err != nil:
-				return "", err
-			case now.Status.LastTest == nil || now.Status.LastTest.Request != request:
-				return "Waiting for Deployment fleet-controller to send the message.", nil
-			case now.Status.LastTest.Error != "":
-				return "", errors.New(now.Status.LastTest.Error)
-			}
-			return "", nil
-		})
-	}
-	if err != nil {
-		return fmt.Errorf("testing Notifier %s: %w", o, err)
-	}
-	_, err = fmt.Fprintf(c.App.Writer, "Notifier %s: the receiver accepted the sample message\n", o)
 	return err
 }

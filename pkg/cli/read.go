@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/urfave/cli/v2"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -29,6 +30,14 @@ const (
 type kind struct{ name, resource, verb string }
 
 func (k kind) String() string { return k.name }
+
+// noun is what messages call an object of the kind.
+func (k kind) noun() string {
+	if k == kindBundle {
+		return k.verb
+	}
+	return k.name
+}
 
 var (
 	kindCluster     = kind{"Cluster", fleet.ClusterResourceName, "cluster"}
@@ -110,6 +119,46 @@ func find[T any](ctx context.Context, h *hub, what kind, o object) (*T, error) {
 		return nil, fmt.Errorf("reading %s %s: %w", what.name, o, err)
 	}
 	return obj, nil
+}
+
+// findNamed connects to the hub, and reads the object that the command's argument names, unchanged.
+func findNamed[T any](c *cli.Context, what kind) (*hub, *T, error) {
+	args, err := typedNames(c, 1, 1, "the NAME of one "+what.noun())
+	if err == nil && c.IsSet(flagTimeout) {
+		err = checkTimeout(c)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	h, err := connect(c)
+	if err != nil {
+		return nil, nil, err
+	}
+	obj, err := find[T](c.Context, h.raw(), what, h.in(c, args[0]))
+	return h, obj, err
+}
+
+// withNamed passes the result of findNamed to action, and names the object in its error.
+func withNamed[T any](what kind, action func(*cli.Context, *hub, *T) error) cli.ActionFunc {
+	return func(c *cli.Context) error {
+		h, obj, err := findNamed[T](c, what)
+		if err != nil {
+			return err
+		}
+		if err := action(c, h, obj); err != nil {
+			meta := any(obj).(metav1.Object)
+			return fmt.Errorf("%s %s/%s: %w", what.noun(), meta.GetNamespace(), meta.GetName(), err)
+		}
+		return nil
+	}
+}
+
+func withGitRepo(action func(*cli.Context, *hub, *fleet.GitRepo) error) cli.ActionFunc {
+	return withNamed(kindGitRepo, action)
+}
+
+func withBundle(action func(*cli.Context, *hub, *fleet.Bundle) error) cli.ActionFunc {
+	return withNamed(kindBundle, action)
 }
 
 // missing reports that an object does not exist, and which other workspaces have one of its name.

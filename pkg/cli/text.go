@@ -2,6 +2,7 @@ package cli
 
 import (
 	"encoding/json"
+	"regexp"
 	"strings"
 
 	"github.com/rancher/fleet/pkg/safetext"
@@ -38,6 +39,12 @@ func printableLines(text string, limit int) string {
 	return strings.Join(lines, "\n")
 }
 
+// The fields of caBundleKeys hold base64, which cannot be decoded once it is shortened.
+var (
+	caBundleKeys = map[string]bool{"caBundle": true, "helmOpCABundle": true}
+	base64Text   = regexp.MustCompile(`^[A-Za-z0-9+/=]+$`)
+)
+
 // shown makes all text in a JSON value safe for a terminal, each in one line.
 func shown(value any) any {
 	switch v := value.(type) {
@@ -46,7 +53,10 @@ func shown(value any) any {
 	case map[string]any:
 		out := make(map[string]any, len(v))
 		for key, below := range v {
-			out[printable(key, maxError)] = shown(below)
+			if text, _ := below.(string); !caBundleKeys[key] || !base64Text.MatchString(text) {
+				below = shown(below)
+			}
+			out[printable(key, maxError)] = below
 		}
 		return out
 	case []any:

@@ -76,7 +76,7 @@ func TestGitRepoCommands(t *testing.T) {
 	assert.Contains(t, run(0, "", "gitrepo sync app"), commit[:12])
 	f.await(func(s *fleet.GitRepoStatus) bool { return s.Summary.OutOfSync == 1 })
 	assert.Equal(t, "1", f.deployed("by-command"))
-	run(0, "", "gitrepo resume app")
+	assert.NotContains(t, run(0, "", "gitrepo resume app"), "Pending")
 	run(0, "", add)
 	assert.Equal(t, "2", f.deployed("by-command"))
 
