@@ -3,6 +3,7 @@ package shards_test
 import (
 	"fmt"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -49,6 +50,8 @@ spec:
 
 func (h *hub) testStagedRollout(t *testing.T) {
 	canary := h.joinCanary(t)
+	receiver := stage.NewReceiver(t, h.Hub, workspace)
+	const approval, rollback, recovery = "WaitingForApproval Bundle/" + stagedBundle, "RolledBack Bundle/" + stagedBundle, "Recovered Bundle/" + stagedBundle
 	repo, err := h.git.NewRepo("staged")
 	require.NoError(t, err)
 	push := func(files gittest.Files) {
@@ -73,6 +76,7 @@ func (h *hub) testStagedRollout(t *testing.T) {
 		},
 	}))
 	push(stagedFiles("web-1", "5m"))
+	receiver.Await(t, timeout, approval)
 	h.approve(t)
 	requireImages("web-1", "web-1")
 	h.checkApprovalPolicy(t)
@@ -94,6 +98,7 @@ func (h *hub) testStagedRollout(t *testing.T) {
 	push(stagedFiles(node.Unpullable, "3s"))
 	staysRolledBack("a")
 	require.Contains(t, h.fleet(t, "bundle", "explain", stagedBundle), "Rollout waiting: a new version")
+	receiver.Await(t, timeout, rollback)
 
 	h.stop(t, "fleet-controller-shard-a")
 	h.start(t, "fleet-controller-shard-a")
@@ -110,6 +115,9 @@ func (h *hub) testStagedRollout(t *testing.T) {
 	push(stagedFiles("web-2", "5m"))
 	h.approve(t)
 	requireImages("web-2", "web-2")
+	// Whether the failure and the second approval last long enough to be sent depends on timing.
+	sent := slices.DeleteFunc(receiver.Await(t, timeout, recovery), func(m string) bool { return m != rollback && m != recovery })
+	require.Equal(t, []string{rollback, recovery}, sent, "restarting a shard and moving the GitRepo send nothing")
 }
 
 func (h *hub) joinCanary(t *testing.T) *stage.Cluster {

@@ -60,7 +60,7 @@ func ClusterOf(bd *fleet.BundleDeployment) types.NamespacedName {
 
 // Bundle classifies a Bundle. Offline clusters neither fail it nor keep it progressing.
 func (l Lookup) Bundle(b *fleet.Bundle, now time.Time) Delivery {
-	d := Delivery{Revision: revisionOf(b), Clusters: map[types.NamespacedName]ClusterState{}}
+	d := Delivery{Revision: revisionOf(b)}
 	ready := conditions.GetCondition(b.Status.Conditions, fleet.BundleConditionReady)
 	if ready == nil || b.Status.ObservedGeneration != b.Generation {
 		d.Progressing = true
@@ -96,7 +96,9 @@ func (l Lookup) Bundle(b *fleet.Bundle, now time.Time) Delivery {
 func (l Lookup) inspect(d *Delivery, b *fleet.Bundle, now time.Time) Problem {
 	var example Problem
 	failed, tolerated, inherited, outdated := 0, 0, true, true
-	for _, bd := range l.Deployments(b) {
+	deployments := l.Deployments(b)
+	d.Clusters = make(map[types.NamespacedName]ClusterState, len(deployments))
+	for _, bd := range deployments {
 		key := ClusterOf(bd)
 		cluster, state := l.Cluster(key), summary.StateFor(bd, bd.Spec.StagedDeploymentID)
 		if bd.DeletionTimestamp != nil || !InService(cluster) {

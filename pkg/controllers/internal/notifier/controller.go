@@ -6,7 +6,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -89,18 +89,22 @@ type state struct {
 // Register adds the watches, and returns the function that runs the workers.
 func Register(ctx context.Context, deps Deps) func(context.Context) {
 	h := newHandler(deps)
+	// Bundles and Clusters change often, so a hub that has no Notifier does not watch them.
+	watchFleet := sync.OnceFunc(func() {
+		kube.WatchChanges(ctx, queueName, func(old, now *fleet.Bundle) { h.enqueue(cmp.Or(now, old).Namespace) }, deps.Bundles)
+		kube.WatchChanges(ctx, queueName, func(old, now *fleet.Cluster) {
+			if old != nil && now != nil && (!maps.Equal(old.Labels, now.Labels) || !slices.Equal(problem.Cluster(old).Problems, problem.Cluster(now).Problems)) {
+				h.enqueue(now.Namespace)
+			}
+		}, deps.Clusters)
+	})
 	kube.WatchChanges(ctx, queueName, func(old, now *fleet.Notifier) {
+		watchFleet()
 		n := cmp.Or(now, old)
 		h.queue.Add(n.Namespace + "/" + n.Name)
 	}, deps.Notifiers)
 	kube.WatchChanges(ctx, queueName, func(old, now *fleet.GitRepo) { h.enqueue(cmp.Or(now, old).Namespace) }, deps.GitRepos)
 	kube.WatchChanges(ctx, queueName, func(old, now *fleet.HelmOp) { h.enqueue(cmp.Or(now, old).Namespace) }, deps.HelmOps)
-	kube.WatchChanges(ctx, queueName, func(old, now *fleet.Bundle) { h.enqueue(cmp.Or(now, old).Namespace) }, deps.Bundles)
-	kube.WatchChanges(ctx, queueName, func(old, now *fleet.Cluster) {
-		if old != nil && now != nil && (!maps.Equal(old.Labels, now.Labels) || !reflect.DeepEqual(problem.Cluster(old), problem.Cluster(now))) {
-			h.enqueue(now.Namespace)
-		}
-	}, deps.Clusters)
 	return h.queue.Run
 }
 
