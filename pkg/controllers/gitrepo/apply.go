@@ -65,7 +65,7 @@ func (h *handler) finishSync(in *input, objects []runtime.Object) {
 	if next.err == nil && in.repo.Spec.Paused {
 		warnings = append(pendingPrunes(in.bundles, built.result), warnings...)
 	}
-	next.warnings = safetext.Printable(strings.Join(warnings, "; "), conditions.MaxMessage)
+	next.warnings = safetext.Printable(safetext.Shorten(strings.Join(warnings, "; "), conditions.MaxMessage), conditions.MaxMessage)
 	if next.err != nil {
 		next.failures = 1
 		if in.last.revision == next.revision {

@@ -42,7 +42,7 @@ func isHeld(bundle *fleet.Bundle) bool {
 	return bundle != nil && bundle.DeletionTimestamp == nil && bundle.Annotations[rebuild.HeldAnnotation] != ""
 }
 
-// holdProblem names the fix first, because a long message is cut.
+// holdProblem names the fix first, because a long message is shortened.
 func (s *state) holdProblem(repo *fleet.GitRepo) *problem {
 	if len(s.held) == 0 {
 		return nil
@@ -51,7 +51,7 @@ func (s *state) holdProblem(repo *fleet.GitRepo) *problem {
 	for _, name := range slices.Sorted(maps.Keys(s.held)) {
 		message += fmt.Sprintf("; Bundle %s: %s", name, s.held[name])
 	}
-	return &problem{reasonBundlesHeld, safetext.Printable(message, conditions.MaxMessage)}
+	return &problem{reasonBundlesHeld, safetext.Printable(safetext.Shorten(message, conditions.MaxMessage), conditions.MaxMessage)}
 }
 
 // checkHolds requests a sync for the Bundles whose changes a user has accepted.
