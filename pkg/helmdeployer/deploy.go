@@ -31,6 +31,8 @@ type operation struct {
 	values   map[string]any
 	bundle   *render.Bundle
 	rendered *render.Result
+	// reused is the revision whose manifest is deployed, because the chart cannot be downloaded.
+	reused *release.Release
 
 	client  *cluster.Client
 	records *history.Records

@@ -45,7 +45,7 @@ func (op *operation) loadBundle() (err error) {
 		in.Fetched, err = fallback.Chart(op.ctx, op.job.Name+"/"+op.job.DeploymentID, source, op.job.Chart)
 		ended()
 		if err != nil {
-			return err
+			return op.reuseRevision(in, err)
 		}
 		for _, file := range in.Fetched.Raw {
 			size += len(file.Data)
@@ -74,7 +74,7 @@ func (op *operation) render(scopes render.Scopes) (*render.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	in := render.Context{Engine: engine.New(cfg), Release: op.releaseOptions(), Capabilities: op.config.Capabilities, Values: op.values}
+	in := render.Context{Engine: engine.New(cfg), Release: op.releaseOptions(), Capabilities: op.config.Capabilities, Values: op.values, Reuse: op.reused}
 	in.Engine.EnableDNS = !op.job.helm().DisableDNS
 	if !op.state.needsInstall() {
 		in.Previous = op.state.base()

@@ -34,6 +34,8 @@ type Context struct {
 	Previous *release.Release
 	// Replaces is the bundle's release under another name or namespace, which is uninstalled after this install.
 	Replaces *release.Release
+	// Reuse is a revision whose manifest, hooks and notes are used instead of rendering the bundle.
+	Reuse *release.Release
 }
 
 // Result is a rendered bundle.
@@ -77,16 +79,19 @@ func (f *Finish) Render(in Context) (*Result, error) {
 		return nil, err
 	}
 	c := f.Bundle.Chart
+	r := &Result{
+		Warnings:    slices.Clone(f.Bundle.Warnings),
+		Placeholder: &chart.Chart{Metadata: &chart.Metadata{APIVersion: chart.APIVersionV2, Name: c.Name(), Version: c.Metadata.Version}},
+		finish:      f, files: map[*unstructured.Unstructured]string{},
+	}
+	if in.Reuse != nil {
+		return r, r.reuse(in.Reuse)
+	}
 	files, err := runTemplates(c, in)
 	if err != nil {
 		return nil, err
 	}
-	r := &Result{
-		Warnings:    slices.Clone(f.Bundle.Warnings),
-		Placeholder: &chart.Chart{Metadata: &chart.Metadata{APIVersion: chart.APIVersionV2, Name: c.Name(), Version: c.Metadata.Version}},
-		finish:      f, notes: files[path.Join(c.Name(), "templates", notesFile)],
-		files: map[*unstructured.Unstructured]string{},
-	}
+	r.notes = files[path.Join(c.Name(), "templates", notesFile)]
 	maps.Copy(r.files, f.Bundle.sources)
 	if err := r.readTemplates(files); err != nil {
 		return nil, err
@@ -108,6 +113,17 @@ func (f *Finish) Render(in Context) (*Result, error) {
 	r.warnRetained(in.Previous)
 	r.Warnings = firstFew(r.Warnings, maxWarnings)
 	return r, nil
+}
+
+func (r *Result) reuse(revision *release.Release) (err error) {
+	for _, stored := range revision.Hooks {
+		hook := *stored
+		hook.LastRun = release.HookExecution{}
+		r.Hooks = append(r.Hooks, &hook)
+	}
+	r.manifest, r.notes = []byte(revision.Manifest), revision.Info.Notes
+	r.Objects, err = Decode(r.manifest)
+	return err
 }
 
 func runTemplates(c *chart.Chart, in Context) (map[string]string, error) {
