@@ -1,27 +1,24 @@
 package healthcheck
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"sync"
+	"unicode"
 
 	"github.com/google/cel-go/cel"
 	"github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/decls"
 	"github.com/google/cel-go/common/types"
-	"github.com/google/cel-go/common/types/ref"
-	"github.com/google/cel-go/common/types/traits"
 	"github.com/google/cel-go/ext"
 	"github.com/google/cel-go/interpreter"
+	"github.com/xrash/smetrics"
 	"k8s.io/utils/lru"
 )
 
-const (
-	maxExpressionLength = 4096
-	// costLimit allows about 30,000 iterations of a simple comparison.
-	costLimit = 200_000
-)
+const maxExpressionLength = 4096
 
 // environment is created on first use, so that an agent without health checks does not pay for it.
 var environment = sync.OnceValues(func() (*cel.Env, error) {
@@ -46,10 +43,12 @@ func compile(expression string) (cel.Program, error) {
 		first := issues.Errors()[0]
 		return nil, fmt.Errorf("invalid CEL at column %d: %.200s", max(first.Location.Column(), 0)+1, first.Message)
 	}
-	if err := checkCalls(parsed.NativeRep(), env.Functions()); err != nil {
+	functions := env.Functions()
+	if err := cmp.Or(checkCalls(parsed.NativeRep(), functions), checkVariables(parsed.NativeRep())); err != nil {
 		return nil, fmt.Errorf("invalid CEL: %w", err)
 	}
-	program, err := env.Program(parsed, cel.CostTracking(sizeCost{}), cel.CostLimit(costLimit), cel.OptimizeRegex(interpreter.MatchesRegexOptimization))
+	program, err := env.Program(parsed, cel.CostTracking(sizeCost{}), cel.CostLimit(costLimit), cel.CustomDecoratorV2(limitCalls(functions)),
+		cel.OptimizeRegex(interpreter.MatchesRegexOptimization))
 	if err != nil {
 		return nil, fmt.Errorf("invalid CEL: %w", err)
 	}
@@ -96,6 +95,56 @@ func checkCalls(parsed *ast.AST, functions map[string]*decls.FunctionDecl) error
 	return nil
 }
 
+// checkVariables rejects the names that are mistakes. Other names may be top-level fields, which any CRD can define.
+func checkVariables(parsed *ast.AST) error {
+	for _, ident := range ast.MatchDescendants(ast.NavigateAST(parsed), ast.KindMatcher(ast.IdentKind)) {
+		name := ident.AsIdent()
+		bound, inLoop := scopeOf(ident)
+		similar := similarField(name)
+		var fix string
+		switch {
+		case bound:
+			continue
+		case similar != "":
+			fix = "use " + similar
+		case slices.Contains([]string{"self", "oldSelf", "obj", "object"}, name):
+			fix = "start with a top-level field, such as status"
+		case unicode.IsUpper(rune(name[0])):
+			fix = "put a string in quotes"
+		case inLoop && len(name) == 1:
+			fix = "use the variable that the macro declares"
+		default:
+			continue
+		}
+		return fmt.Errorf("unknown variable %.50q: %s", name, fix)
+	}
+	return nil
+}
+
+// similarField returns the standard field that a name is a misspelling of, if any. Cilium's policies have the field specs.
+func similarField(name string) string {
+	for _, field := range []string{"status", "metadata", "spec"} {
+		if name != field && name != "specs" && smetrics.WagnerFischer(name, field, 1, 1, 2) <= 2 {
+			return field
+		}
+	}
+	return ""
+}
+
+// scopeOf reports whether a macro declares an identifier, and whether it is in the body of one.
+func scopeOf(ident ast.NavigableExpr) (bound, inLoop bool) {
+	child := ident
+	for parent, ok := child.Parent(); ok; parent, ok = child.Parent() {
+		if parent.Kind() == ast.ComprehensionKind {
+			loop := parent.AsComprehension()
+			bound = bound || child.ID() != loop.IterRange().ID() && (ident.AsIdent() == loop.IterVar() || ident.AsIdent() == loop.AccuVar())
+			inLoop = inLoop || child.ID() == loop.LoopStep().ID()
+		}
+		child = parent
+	}
+	return bound, inLoop
+}
+
 func evaluate(expression string, variables map[string]any) (bool, error) {
 	program, err := compile(expression)
 	if err != nil {
@@ -110,25 +159,4 @@ func evaluate(expression string, variables map[string]any) (bool, error) {
 		return false, errNotBoolean
 	}
 	return bool(isTrue), nil
-}
-
-// sizeCost charges for the size of arguments and results. Without type checking, cel-go charges 1 for any call, so an expression
-// could double a string until the agent runs out of memory.
-type sizeCost struct{}
-
-func (sizeCost) CallCost(_, _ string, args []ref.Val, result ref.Val) *uint64 {
-	cost := 1 + sizeOf(result)/10
-	for _, arg := range args {
-		cost += sizeOf(arg) / 10
-	}
-	return &cost
-}
-
-func sizeOf(value ref.Val) uint64 {
-	sizer, ok := value.(traits.Sizer)
-	if _, accumulator := value.(traits.MutableLister); !ok || accumulator {
-		return 0
-	}
-	size, _ := sizer.Size().(types.Int)
-	return uint64(size)
 }

@@ -71,6 +71,11 @@ func TestEvaluate(t *testing.T) {
 		{current("!has(status.a) && status.?b.orValue(1.5) > 1 && type == 'x'"), "status: {}, type: x", Current, ""},
 		{current("sets.contains(a, ['B'.lowerAscii()]) && base64.decode('YQ==') == b'a' && timestamp(t).getHours() == 9"), "a: [b], t: '2026-01-01T10:00:00+01:00'", Current, ""},
 		{current("status.phase.matches('^R') && matches(status.phase, 'y$')"), "status: {phase: Ready}", Current, ""},
+		{current("a.replace('x', 'y') == 'y' && [a, a].join('-').indexOf('-') == 1 && [a].join() == a && a.lastIndexOf('x', 0) == 0"), "a: x", Current, ""},
+		{current("a.replace('', a) != ''"), "a: " + strings.Repeat("x", 5000), InProgress, "arguments of replace exceed"},
+		{current("'%s'.format([{'k': a}]) == '{k: x}'"), "a: x", Current, ""},
+		{current("spec.items.map(i, text).join() != ''"), items + ", text: " + strings.Repeat("x", 10000), InProgress, "arguments of join exceed"},
+		{current("sets.intersects(spec.items, spec.items)"), items, InProgress, "arguments of sets.intersects exceed"},
 		{current("status.phase"), "status: {phase: Ready}", InProgress, "not a boolean"},
 		{current("spec.items.filter(i, i > 0).all(i, i == 1)"), items, Current, ""},
 		{current("spec.items.all(i, spec.items.all(j, i == j))"), items, InProgress, "cost limit"},
@@ -104,11 +109,13 @@ func TestValidate(t *testing.T) {
 		"": "required", " ": "invalid CEL", "a = 1": "invalid CEL", "has(status)": "has()", "a.select(e, e).all(e, e)": `unknown function "select"`,
 		"a.startsWith()": "number of arguments", "size(a, b) > 0": "number of arguments", "sets.contains(a)": "number of arguments", "a.matches('(')": "regexp",
 		"'Ready'": "not a boolean", "size(a)": "not a boolean", "a + 1": "not a boolean", "[a]": "not a boolean", "a.filter(e, e)": "not a boolean",
+		"stauts.ready": "use status", "Status.ready": "use status", "has(metdata.name)": "use metadata", "self.status.ready": "top-level field",
+		"status.phase == Ready": "in quotes", "status.conditions.exists(c, e.type == 'Ready')": `unknown variable "e"`,
 		strings.Repeat("a", maxExpressionLength+1): "4096", strings.Repeat("(", 2000): "invalid CEL",
 	} {
 		invalid(list{current(expression)}, "[0].current", message)
 	}
-	for _, expression := range []string{"true", "a", "a.b", "a[0]", "a ? b : c", "a.exists_one(e, e)", "a.?b.orValue(false)", "a in b", "dyn(a)", "a && b && !c || -d < 0", "a[?0].hasValue()", "a.?b.optMap(e, e).or(optional.none()).value()", "a.map(e, e).exists(e, e)"} {
+	for _, expression := range []string{"specs.all(self, self.a == data.a) && state == secrets", "type(a) == string", "true", "a", "a.b", "a[0]", "a ? b : c", "a.exists_one(e, e)", "a.?b.orValue(false)", "a in b", "dyn(a)", "a && b && !c || -d < 0", "a[?0].hasValue()", "a.?b.optMap(e, e).or(optional.none()).value()", "a.map(e, e).exists(e, e)"} {
 		_, err := Validate(list{current(expression)})
 		assert.NoError(t, err, expression)
 	}
