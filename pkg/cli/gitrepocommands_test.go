@@ -19,7 +19,6 @@ import (
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/git/gittest"
 	"github.com/rancher/fleet/pkg/internal/resync"
-	"github.com/rancher/fleet/pkg/internal/revision"
 	"github.com/rancher/fleet/pkg/kube/kubetest"
 )
 
@@ -272,12 +271,6 @@ func TestGitRepoSyncPauseAndResume(t *testing.T) {
 	assert.Contains(t, output(t, 1, "gitrepo resume apps"), "resumed, but not synced")
 	assert.False(t, h.gitRepo("apps").Spec.Paused)
 	assert.Contains(t, output(t, 1, "gitrepo resume apps"), "resumed, but not synced", "its Bundles are still paused")
-
-	editApp(func(b *fleet.Bundle) {
-		b.Annotations = map[string]string{revision.RollbackAnnotation: revision.Rollback{To: 1, Rejected: revision.Version(&b.Spec, ""), Recreated: true}.String()}
-	})(h)
-	output(t, 1, "gitrepo resume apps")
-	assert.False(t, stored[fleet.Bundle](h, "Bundle", "fleet-default", "app").Spec.Paused, "no sync resumes a recreated Bundle")
 }
 
 func TestGitRepoSyncShowsTheOutcome(t *testing.T) {

@@ -16,7 +16,6 @@ import (
 	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/explain/delivery"
 	"github.com/rancher/fleet/pkg/internal/resync"
-	"github.com/rancher/fleet/pkg/internal/revision"
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/kube/userclient"
 	"github.com/rancher/fleet/pkg/names"
@@ -75,9 +74,6 @@ func gitRepoResumeCommand() *cli.Command {
 		Description: "Its Bundles resume with the next successful sync, which the command waits for.\n\nExamples:\n\n   fleet gitrepo resume shop",
 		Flags:       append(append(workspaceFlags(), outputFlag()), syncWaitFlags()...),
 		Action: withGitRepo(func(c *cli.Context, h *hub, repo *fleet.GitRepo) error {
-			if err := resumeRecreated(c.Context, h, repo); err != nil {
-				note(c, "Warning: Bundles that a rollback recreated may stay paused: %v", err)
-			}
 			// After a failed sync, the Bundles may still be paused.
 			if !repo.Spec.Paused && !conditions.IsTrue(repo.Status.Conditions, "Stalled") {
 				return presentGitRepo(c, repo, "not paused")
@@ -134,8 +130,7 @@ func pauseGitRepo(c *cli.Context, h *hub, repo *fleet.GitRepo) error {
 	}
 	bundles, err := bundlesOfRepo(c.Context, h, object{repo.Namespace, repo.Name})
 	for _, bundle := range bundles {
-		// No sync writes a Bundle that a rollback recreated, so unpausing the GitRepo with kubectl would not resume it.
-		if !bundle.Spec.Paused && !revision.Active(bundle).Recreated {
+		if !bundle.Spec.Paused {
 			err = cmp.Or(err, kube.IgnoreNotFound(h.patch(c.Context, kindBundle, bundle, map[string]any{"spec": paused})))
 		}
 	}
@@ -143,17 +138,6 @@ func pauseGitRepo(c *cli.Context, h *hub, repo *fleet.GitRepo) error {
 		note(c, "Warning: its Bundles are only paused by the next successful sync: %v", err)
 	}
 	return presentGitRepo(c, repo, "paused")
-}
-
-// resumeRecreated resumes the Bundles that a rollback recreated while the GitRepo was paused, because no sync writes them.
-func resumeRecreated(ctx context.Context, h *hub, repo *fleet.GitRepo) error {
-	bundles, err := bundlesOfRepo(ctx, h, object{repo.Namespace, repo.Name})
-	for _, bundle := range bundles {
-		if bundle.Spec.Paused && revision.Active(bundle).Recreated {
-			err = cmp.Or(err, kube.IgnoreNotFound(h.patch(ctx, kindBundle, bundle, map[string]any{"spec": map[string]any{"paused": nil}})))
-		}
-	}
-	return err
 }
 
 // requestSync has the hub fetch the repository, and sets the given fields of the spec.

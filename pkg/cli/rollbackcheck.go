@@ -80,6 +80,7 @@ func (r *rollbackRun) check(step *revision.Step) (rollbackChange, error) {
 	if bundle == nil {
 		deletion, _ := revision.DeletionOf(step.History.Revisions[0])
 		bundle = revision.Placeholder(rev, recorded, r.repo, deletion)
+		bundle.Annotations[revision.RollbackAnnotation] = step.Annotation(bundle).String()
 	}
 	guard := revision.Guard{Bundle: bundle, Revision: rev, Recorded: recorded, Repo: r.repo, Policies: r.policies, Restrictions: r.restrictions}
 	if err := guard.Check(); err != nil {
@@ -140,7 +141,7 @@ func rollbackNotes(step revision.Step, deployed *fleet.Bundle) (notes []string) 
 		notes = append(notes, "it is paused: clusters get the revision once you resume it")
 	}
 	if deployed.Spec.HelmOpOptions != nil {
-		notes = append(notes, "the hub does not store a HelmOp's chart: an agent that no longer has that version in memory must download it")
+		notes = append(notes, "the hub does not store a HelmOp's chart: an agent must download it, unless it still has that version in its Helm history or in memory")
 	}
 	if deployed.Spec.HelmOpOptions == nil && deployed.Spec.ContentsID != "" && revision.Find(step.History.Revisions, step.To.Revision).Spec.Content == "" {
 		notes = append(notes, "agents must be able to reach the OCI registry that stores the content")
@@ -189,7 +190,7 @@ func (r *rollbackRun) apply(change rollbackChange) error {
 		unchanged := &metav1.Preconditions{UID: &now.UID, ResourceVersion: &now.ResourceVersion}
 		return r.hub.resource(kindBundle).Namespace(r.namespace).Delete(r.ctx, bundle.Name, metav1.DeleteOptions{Preconditions: unchanged})
 	}
-	annotations := map[string]string{revision.RollbackAnnotation: change.Annotation().String()}
+	annotations := map[string]string{revision.RollbackAnnotation: change.Annotation(bundle).String()}
 	return r.hub.patch(r.ctx, kindBundle, bundle, map[string]any{"metadata": map[string]any{"annotations": annotations}})
 }
 

@@ -70,7 +70,12 @@ func TestRollbackWhileGitIsDown(t *testing.T) {
 	unrelated := f.push(folders("other", "rb-new"))
 	assert.True(t, stage.IsTrue(f.awaitReady(unrelated).Status.Conditions, fleet.ConditionRolledBack))
 	awaitValues("good,good,other")
-	assert.Contains(t, strings.ToLower(mustRun("gitrepo", "list")), "rolled back")
+	assert.Regexp(t, "rolled back.*still installed: app-rb-new", mustRun("gitrepo", "list"))
+	f.patch(`{"spec":{"targets":[{"name":"renamed","clusterName":"local"}]}}`)
+	f.eventually("the recreated Bundle to have the new targets", func() bool {
+		bundle, _ := stage.Get[fleet.Bundle](t.Context(), f.Hub, stage.Bundles, f.namespace, "app-rb-old")
+		return bundle != nil && bundle.Spec.Targets[0].Name == "renamed"
+	})
 	out, err := run("bundle", "wait", "app-rb-web", "--commit", unrelated, "--timeout", timeout.String())
 	require.Error(t, err)
 	assert.Contains(t, out, "rolled back to revision 1")

@@ -1,6 +1,7 @@
 package sources_test
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -117,4 +118,17 @@ func TestApplyStoresALargeBundleInARegistry(t *testing.T) {
 	e.awaitValue(t, "large", "deployed")
 	server.down.Store(true)
 	assert.Equal(t, "bundle/large unchanged\n", e.apply(t, tree, "--oci-registry-secret storage large"))
+
+	server.down.Store(false)
+	stage.AwaitWithin(t, timeout, "a good revision", func(context.Context) (bool, string, error) {
+		history := e.bundle(t, "large").Status.History
+		return len(history) > 0 && history[0].Outcome == fleet.RevisionReady, fmt.Sprint(history), nil
+	})
+	good := e.bundle(t, "large").Spec.ContentsID
+	e.apply(t, files{"cm.yaml": configMap("large", "bad")}, "--oci-registry-secret storage large")
+	e.awaitValue(t, "large", "bad")
+	require.NotEqual(t, good, e.bundle(t, "large").Spec.ContentsID)
+	out, err := exec.CommandContext(t.Context(), e.Binary(), "bundle", "rollback", "large", "--yes", "--kubeconfig", e.Hub.Kubeconfig(), "-n", workspace).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	e.awaitValue(t, "large", "deployed")
 }

@@ -3,14 +3,17 @@ package gitrepo
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/util/retry"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/bundlereader"
@@ -20,6 +23,7 @@ import (
 	"github.com/rancher/fleet/pkg/internal/httptransport"
 	"github.com/rancher/fleet/pkg/internal/rebuild"
 	bundlerevision "github.com/rancher/fleet/pkg/internal/revision"
+	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/safetext"
 )
 
@@ -112,7 +116,30 @@ func (h *handler) storeBundles(in *input, objects []runtime.Object, prune bool) 
 	ctx, cancel := context.WithTimeout(h.ctx, h.SyncTimeout)
 	defer cancel()
 	changes, err := store.Store{Bundles: h.Bundles, Secrets: h.Secrets}.Sync(ctx, request)
+	for _, bundle := range in.bundles {
+		if bundlerevision.Active(bundle).Recreated {
+			err = errors.Join(err, h.updateRecreated(in.repo, bundle.Name))
+		}
+	}
 	live, listErr := h.listBundles(in.repo)
 	in.bundles, in.generations, in.stale = live, generationsOf(live), false
 	return changes, errors.Join(err, listErr)
+}
+
+// updateRecreated syncs a Bundle that a rollback recreated, and that the repository does not have.
+func (h *handler) updateRecreated(repo *fleet.GitRepo, name string) error {
+	err := retry.RetryOnConflict(retry.DefaultRetry, func() error {
+		live, err := h.Bundles.Get(repo.Namespace, name, metav1.GetOptions{})
+		if err != nil {
+			return err
+		}
+		if updated := bundlerevision.Follow(live, repo); updated != nil {
+			_, err = h.Bundles.Update(updated)
+		}
+		return err
+	})
+	if kube.IgnoreNotFound(err) != nil {
+		return fmt.Errorf("updating recreated Bundle %s: %w", name, err)
+	}
+	return nil
 }

@@ -66,14 +66,19 @@ type Step struct {
 	Notes  []string              `json:"notes,omitempty"`
 
 	History History `json:"-"`
+	added   string
 }
 
-// Annotation returns the Rollback for a RollBack or Resume step.
-func (s Step) Annotation() Rollback {
+// Annotation returns the Rollback for a RollBack, Recreate or Resume step. bundle is the one that exists or will be created.
+func (s Step) Annotation(bundle *fleet.Bundle) Rollback {
 	if s.Action == Resume {
 		return Rollback{Rejected: s.History.version}
 	}
-	return Rollback{To: s.To.Revision, Rejected: s.History.version, Reason: fleet.BundleReasonRollbackRequested, Recreated: s.History.rollback.Recreated}
+	before := Active(bundle)
+	return Rollback{
+		To: s.To.Revision, Rejected: Version(&bundle.Spec, ""), Reason: fleet.BundleReasonRollbackRequested,
+		Recreated: before.Recreated, OwnTargets: before.OwnTargets, Added: s.added,
+	}
 }
 
 func (h History) keep(notes ...string) Step {
@@ -200,7 +205,7 @@ func (t Timeline) To(at int) (steps []Step, err error) {
 		switch {
 		case i < 0 && (len(h.Entries) == 0 || h.Entries[len(h.Entries)-1].Revision == 1):
 			if h.Bundle != nil {
-				steps = append(steps, h.keep("it was added later, or its history starts later, so it stays installed"))
+				steps = append(steps, h.keep("it was added later, or its history starts later, so it stays installed: revert the commit in Git to uninstall it"))
 			}
 		case i < 0 || i > 0 && h.Entries[i-1].Revision != h.Entries[i].Revision+1 && t.Positions(h)[i] != at:
 			return nil, fmt.Errorf("the version of bundle %s at commit %.12s is no longer in its history: use `fleet bundle rollback` for each bundle", h.Name, t.Commits[at].Commit)
@@ -209,16 +214,23 @@ func (t Timeline) To(at int) (steps []Step, err error) {
 			steps = append(steps, step)
 		}
 	}
-	noteRenames(steps)
+	noteAdded(steps)
 	return steps, nil
 }
 
-// noteRenames warns that a recreated Bundle cannot take its objects back from one that stays installed.
-func noteRenames(steps []Step) {
-	added := slices.IndexFunc(steps, func(s Step) bool { return s.To == nil })
+// noteAdded records the Bundles that stay installed, and warns that a recreated one cannot take its objects back from them.
+func noteAdded(steps []Step) {
+	const maxAdded = 100 // limits the annotation
+	var added []string
+	for _, s := range steps {
+		if s.To == nil && len(added) < maxAdded {
+			added = append(added, s.Bundle)
+		}
+	}
 	for i, s := range steps {
-		if s.Action == Recreate && added >= 0 {
-			steps[i].Notes = append(s.Notes, fmt.Sprintf("if it was renamed, such as to %s, the new bundle keeps its objects and version: revert the commit in Git instead", steps[added].Bundle))
+		if steps[i].added = strings.Join(added, " "); s.Action == Recreate && len(added) > 0 {
+			steps[i].Notes = append(s.Notes, fmt.Sprintf("if it was renamed, such as to %s, both are deployed, and the new bundle keeps the objects "+
+				"that they share: revert the commit in Git instead", added[0]))
 		}
 	}
 }

@@ -1,7 +1,10 @@
 package revision
 
 import (
+	"cmp"
+
 	"k8s.io/apimachinery/pkg/api/equality"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
@@ -42,24 +45,52 @@ func Placeholder(rev *fleet.BundleRevision, recorded *fleet.BundleSpec, repo *fl
 	bundle := &fleet.Bundle{Spec: *recorded.DeepCopy()}
 	bundle.SetGroupVersionKind(fleet.SchemeGroupVersion.WithKind("Bundle"))
 	bundle.Namespace, bundle.Name, bundle.Labels = rev.Namespace, rev.Spec.Bundle, labels.Merge(rev.Spec.Labels, nil)
+	bundle.Spec.ContentsID, bundle.Spec.ValuesHash = "", ""
+	rollback := Rollback{To: rev.Spec.Revision, Reason: fleet.BundleReasonRollbackRequested, Recreated: true, OwnTargets: len(deletion.Targets) > 0}
+	if rollback.OwnTargets {
+		setTargets(&bundle.Spec, deletion.Targets)
+	}
+	follow(bundle, repo, rollback)
+	return bundle
+}
+
+// Follow gives a recreated Bundle the settings that a sync gives the GitRepo's other Bundles. It returns nil for another
+// Bundle, or if nothing changes.
+func Follow(bundle *fleet.Bundle, repo *fleet.GitRepo) *fleet.Bundle {
+	rollback := Active(bundle)
+	if !rollback.Recreated {
+		return nil
+	}
+	updated := bundle.DeepCopy()
+	if follow(updated, repo, rollback); equality.Semantic.DeepEqual(bundle, updated) {
+		return nil
+	}
+	return updated
+}
+
+func follow(bundle *fleet.Bundle, repo *fleet.GitRepo, rollback Rollback) {
 	if delete(bundle.Labels, shard.RefLabel); shard.Ref(repo) != "" {
 		bundle.Labels[shard.RefLabel] = shard.Ref(repo)
 	}
 	spec := &bundle.Spec
-	spec.ContentsID, spec.ValuesHash = "", ""
 	spec.Paused, spec.Decryption, spec.KeepResources = repo.Spec.Paused, repo.Spec.Decryption, spec.KeepResources || repo.Spec.KeepResources
-	spec.Targets, _ = splitTargets(spec)
-	if spec.TargetRestrictions = deletion.Targets; len(deletion.Targets) == 0 {
-		spec.TargetRestrictions = targetsOf(repo)
+	spec.ForceSyncGeneration = cmp.Or(repo.Spec.ForceSyncGeneration, spec.ForceSyncGeneration)
+	if !rollback.OwnTargets {
+		setTargets(spec, targetsOf(repo))
 	}
-	for _, t := range spec.TargetRestrictions {
+	rollback.Rejected = Version(spec, "")
+	metav1.SetMetaDataAnnotation(&bundle.ObjectMeta, RollbackAnnotation, rollback.String())
+}
+
+// setTargets keeps the customizations.
+func setTargets(spec *fleet.BundleSpec, targets []fleet.BundleTargetRestriction) {
+	spec.Targets, _ = splitTargets(spec)
+	spec.TargetRestrictions = targets
+	for _, t := range targets {
 		spec.Targets = append(spec.Targets, fleet.BundleTarget{
 			Name: t.Name, ClusterName: t.ClusterName, ClusterSelector: t.ClusterSelector, ClusterGroup: t.ClusterGroup, ClusterGroupSelector: t.ClusterGroupSelector,
 		})
 	}
-	rollback := Rollback{To: rev.Spec.Revision, Rejected: Version(spec, ""), Reason: fleet.BundleReasonRollbackRequested, Recreated: true}
-	bundle.Annotations = map[string]string{RollbackAnnotation: rollback.String()}
-	return bundle
 }
 
 // HasTargetsOf reports whether a Bundle is restricted to the targets of a GitRepo, which overrideTargets replaces.

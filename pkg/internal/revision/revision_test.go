@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -12,6 +13,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/names"
+	"github.com/rancher/fleet/pkg/shard"
 	"github.com/rancher/fleet/pkg/target"
 )
 
@@ -246,6 +248,34 @@ func TestRenamedBundleIsNoted(t *testing.T) {
 	steps, err := NewTimeline(repo, []History{historyOf("old b", "1 a Ready"), historyOf("new", "1 b Failed")}).To(1)
 	require.NoError(t, err)
 	assert.Contains(t, strings.Join(steps[0].Notes, ""), "renamed, such as to new")
+
+	old, added := &fleet.Bundle{ObjectMeta: metav1.ObjectMeta{Name: "old"}}, &fleet.Bundle{ObjectMeta: metav1.ObjectMeta{Name: "new"}}
+	old.Annotations = map[string]string{RollbackAnnotation: steps[0].Annotation(old).String()}
+	old.Status = *parse[fleet.BundleStatus](t, "conditions: [{type: RolledBack, status: 'True', message: to 1}]")
+	message := func(bundles ...*fleet.Bundle) string {
+		return SetSourceCondition(&repo.Status.Conditions, bundles, time.Now())
+	}
+	assert.Equal(t, "bundle old: to 1; added later and still installed: new", message(old, added))
+	assert.Equal(t, "bundle old: to 1", message(old))
+}
+
+func TestRecreatedBundleFollowsItsGitRepo(t *testing.T) {
+	const custom = "targets: [{clusterName: c, namespace: x}, "
+	recorded := bundleOf(t, custom+"{clusterName: a}], targetRestrictions: [{clusterName: a}]")
+	before := parse[fleet.GitRepo](t, "spec: {targets: [{clusterName: a}, {clusterName: z}]}")
+	after := parse[fleet.GitRepo](t, "{metadata: {labels: {"+shard.RefLabel+": two}}, spec: {paused: true, keepResources: true, targets: [{clusterName: b}]}}")
+	assert.Nil(t, Follow(recorded, after), "it was not recreated")
+	for want, own := range map[string][]fleet.BundleTargetRestriction{"b": nil, "own": {{ClusterName: "own"}}} {
+		rev := parse[fleet.BundleRevision](t, "spec: {revision: 1}")
+		bundle := Placeholder(rev, &recorded.Spec, before, Deletion{Targets: own})
+		assert.Nil(t, Follow(bundle, before))
+		bundle = Follow(bundle, after)
+		require.NotNil(t, bundle)
+		spec := fmt.Sprintf("paused: true, keepResources: true, %s{clusterName: %s}], targetRestrictions: [{clusterName: %[2]s}]", custom, want)
+		assert.Equal(t, bundleOf(t, spec).Spec, bundle.Spec)
+		assert.Equal(t, "two", shard.Ref(bundle))
+		assert.True(t, Active(bundle).Recreated)
+	}
 }
 
 func TestRepeatedRollbacks(t *testing.T) {
@@ -254,8 +284,8 @@ func TestRepeatedRollbacks(t *testing.T) {
 	for _, want := range []int64{2, 1} {
 		step, err := h.To(0)
 		require.NoError(t, err)
-		require.Equal(t, want, step.Annotation().To)
-		h.Bundle.Annotations = map[string]string{RollbackAnnotation: step.Annotation().String()}
+		require.Equal(t, want, step.Annotation(h.Bundle).To)
+		h.Bundle.Annotations = map[string]string{RollbackAnnotation: step.Annotation(h.Bundle).String()}
 		h = NewHistory(h.Name, h.Bundle, h.Revisions)
 	}
 	_, err := h.To(0)
@@ -263,5 +293,5 @@ func TestRepeatedRollbacks(t *testing.T) {
 	step, err := h.To(3)
 	require.NoError(t, err)
 	assert.Equal(t, h.Undo(), step)
-	assert.Equal(t, Rollback{Rejected: h.Entries[0].Version}, step.Annotation())
+	assert.Equal(t, Rollback{Rejected: h.Entries[0].Version}, step.Annotation(h.Bundle))
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rancher/wrangler/v3/pkg/genericcondition"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
@@ -29,6 +30,10 @@ type Rollback struct {
 	Message string `json:"message,omitempty"`
 	// Recreated marks a Bundle that a sync had pruned. Its spec has no resources until the repository has it again.
 	Recreated bool `json:"recreated,omitempty"`
+	// OwnTargets is set if a recreated Bundle does not use the targets of its GitRepo.
+	OwnTargets bool `json:"ownTargets,omitempty"`
+	// Added names the Bundles that a rollback of the GitRepo left installed, separated by spaces.
+	Added string `json:"added,omitempty"`
 }
 
 // String returns the value of RollbackAnnotation.
@@ -72,28 +77,42 @@ func RemoveCondition(list *[]genericcondition.GenericCondition) {
 
 // SetSourceCondition sets RolledBack on a GitRepo or HelmOp from its Bundles, and returns the message while it is True.
 func SetSourceCondition(list *[]genericcondition.GenericCondition, bundles []*fleet.Bundle, now time.Time) string {
-	const maxNamed = 3
 	var shown *genericcondition.GenericCondition
 	var messages []string
+	existing, added := sets.New[string](), sets.New[string]()
 	for _, bundle := range slices.SortedFunc(slices.Values(bundles), func(a, b *fleet.Bundle) int { return strings.Compare(a.Name, b.Name) }) {
-		if c := conditions.GetCondition(bundle.Status.Conditions, fleet.ConditionRolledBack); c != nil && bundle.DeletionTimestamp == nil {
+		if bundle.DeletionTimestamp != nil {
+			continue
+		}
+		existing.Insert(bundle.Name)
+		if c := conditions.GetCondition(bundle.Status.Conditions, fleet.ConditionRolledBack); c != nil {
 			if shown == nil || shown.Status != corev1.ConditionTrue {
 				shown = c
 			}
 			messages = append(messages, "bundle "+bundle.Name+": "+c.Message)
+			rollback, _ := RollbackOf(bundle)
+			added.Insert(strings.Fields(rollback.Added)...)
 		}
 	}
 	if shown == nil {
 		RemoveCondition(list)
 		return ""
 	}
-	if more := len(messages) - maxNamed; more > 0 {
-		messages = append(messages[:maxNamed], fmt.Sprintf("and %d more bundles", more))
+	message := joinFirst(messages, "; ")
+	if added = added.Intersection(existing); len(added) > 0 {
+		message += "; added later and still installed: " + joinFirst(sets.List(added), ", ")
 	}
-	message := strings.Join(messages, "; ")
 	conditions.SetCondition(list, fleet.ConditionRolledBack, shown.Status, shown.Reason, message, now)
 	if shown.Status != corev1.ConditionTrue {
 		return ""
 	}
 	return message
+}
+
+func joinFirst(items []string, separator string) string {
+	const maxNamed = 3
+	if more := len(items) - maxNamed; more > 0 {
+		items = append(items[:maxNamed:maxNamed], fmt.Sprintf("and %d more bundles", more))
+	}
+	return strings.Join(items, separator)
 }
