@@ -5,6 +5,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/internal/bdstatus"
 	"github.com/rancher/fleet/pkg/internal/problem"
 	"github.com/rancher/fleet/pkg/summary"
 )
@@ -68,5 +69,9 @@ func deploymentState(bd *fleet.BundleDeployment) string {
 	if bd.DeletionTimestamp != nil {
 		return stateLeaving
 	}
-	return known(deploymentStates, string(summary.State(bd)))
+	state := summary.State(bd)
+	if state == fleet.ErrApplied && bdstatus.WaitsForDependency(bd) { // older agents report the wait as an error
+		state = fleet.WaitApplied
+	}
+	return known(deploymentStates, string(state))
 }

@@ -96,6 +96,12 @@ func TestFailedInstallKeepsItsReportedState(t *testing.T) {
 	assert.Equal(t, 1, c.failures[pair{"InstallFailed"}])
 }
 
+func TestOlderAgentThatWaitsForADependencyMatchesNoAlert(t *testing.T) {
+	bd := deploymentOf("v2", "", isFalse(fleet.BundleDeploymentConditionDeployed, ""))
+	bd.Status.Conditions[0].Message = "dependent bundle(s) are not ready: [db]"
+	assert.Equal(t, "WaitApplied", deploymentState(bd))
+}
+
 func TestUninstallsAndRollbacksGiveOneEvent(t *testing.T) {
 	c := cluster("edge")
 	c.Status.Agent.Leftovers = &fleet.AgentLeftovers{Releases: []fleet.LeftoverRelease{{Bundle: "a", Reason: fleet.LeftoverReasonUninstallFailed}}}

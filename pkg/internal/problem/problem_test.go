@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/names"
 )
 
 var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -125,6 +126,7 @@ func TestSourcesAndClusters(t *testing.T) {
 		registered + `{type: AgentConnected, status: "True"}]}`:                                   "",
 		registered + `{type: AgentConnected, status: "False"}]}`:                                  "ClusterOffline@ progressing",
 		"spec: {revoked: true}\n" + registered + `{type: AgentConnected, status: "False"}]}`:      "",
+		"metadata: {annotations: {" + names.CloneAnnotation + ": x}}\n" + registered + `]}`:       "CloneSuspected@ ",
 		registered + `{type: CredentialValid, status: "True", reason: ExpiresSoon}]}`:             "CredentialExpiring@ ",
 		registered + `], agent: {leftovers: {releases: [{bundle: a, reason: UninstallFailed}]}}}`: "UninstallFailed@a ",
 		registered + `], agent: {leftovers: {releases: [{bundle: a, reason: UnknownToHub}]}}}`:    "",
