@@ -23,6 +23,10 @@ import (
 // worker.
 const maxRounds = 10
 
+// minRounds applies while Bundles wait in the writeQueue. With short turns, they reach each cluster at about the same time, so
+// its status is written less often.
+const minRounds = 2
+
 // finalError is something that trying again does not mend: a change of the bundle, or of what it names, does.
 type finalError struct {
 	reason string
@@ -217,7 +221,10 @@ type outcome struct {
 func (h *handler) roll(in *input) (outcome, error) {
 	var out outcome
 	failed := map[types.NamespacedName]string{}
-	for range maxRounds {
+	for round := range maxRounds {
+		if round >= minRounds && h.writes.hasWaiting() {
+			break
+		}
 		d, err := decide(in)
 		if err != nil {
 			return out, &finalError{reason: "InvalidRollout", err: err}

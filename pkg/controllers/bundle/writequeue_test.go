@@ -45,6 +45,20 @@ func TestLargeRolloutWaitsForItsTurn(t *testing.T) {
 	require.True(t, w.h.writes.admit("other/later"))
 }
 
+func TestRolloutTakesShortTurnsWhileOthersWait(t *testing.T) {
+	const maxNew = 50
+	w := busyWorld(t, (minRounds+1)*maxNew)
+	w.h.releaseWrites("other/0")
+	require.True(t, w.h.writes.admit(workspace+"/"+app))
+	require.False(t, w.h.writes.admit("other/later"))
+
+	w.mustLook()
+
+	require.Equal(t, minRounds*maxNew, w.status().NewlyCreated)
+	require.True(t, w.h.writes.admit("other/later"))
+	require.True(t, w.woken())
+}
+
 func TestDeletedBundlePassesItsTurnOn(t *testing.T) {
 	w := busyWorld(t, 0)
 	require.False(t, w.h.writes.admit(workspace+"/deleted"))

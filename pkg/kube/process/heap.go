@@ -12,7 +12,7 @@ import (
 
 const (
 	// heapHeadroom is the garbage that may accumulate between two collections, within the percentages below.
-	heapHeadroom               = 64 << 20
+	heapHeadroom               = 48 << 20
 	minGCPercent, maxGCPercent = 40, 100
 )
 
