@@ -8,7 +8,6 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/internal/bdstatus"
-	"github.com/rancher/fleet/pkg/internal/handoff"
 	"github.com/rancher/fleet/pkg/internal/resync"
 	"github.com/rancher/fleet/pkg/internal/revision"
 	"github.com/rancher/fleet/pkg/names"
@@ -17,11 +16,10 @@ import (
 // hold is the moment at which the controller first saw an agent hold a release after a restore. Whatever happens later is
 // known not to come from the backup. An earlier write proves nothing: it may be the restore itself.
 type hold struct {
-	confirmation string
-	since        time.Time
-	bundle       types.UID
-	generation   int64
-	rollback     string
+	since      time.Time
+	bundle     types.UID
+	generation int64
+	rollback   string
 }
 
 // observeHolds finds the held releases that may be replaced, and requests a sync for the others. A HelmOp gets no request: it
@@ -31,6 +29,7 @@ func (h *handler) observeHolds(in *input) error {
 	for i := range in.targets {
 		p := in.places[in.targets[i].Key()]
 		if !bdstatus.Held(p.deployment) {
+			h.forgetEndedHold(p.deployment)
 			continue
 		}
 		seen := h.holdOf(bundle, p.deployment)
@@ -52,12 +51,19 @@ func (h *handler) observeHolds(in *input) error {
 }
 
 func (h *handler) holdOf(bundle *fleet.Bundle, bd *fleet.BundleDeployment) (seen hold) {
-	confirmation := handoff.Confirmation(*bd.Status.Running)
 	h.state.deployments.update(bd.UID, func(s *deploymentState) {
-		if s.hold.confirmation != confirmation || s.hold.bundle != bundle.UID || s.hold.generation > bundle.Generation {
-			s.hold = hold{confirmation, h.Clock.Now(), bundle.UID, bundle.Generation, bundle.Annotations[revision.RollbackAnnotation]}
+		if s.hold.since.IsZero() || s.hold.bundle != bundle.UID || s.hold.generation > bundle.Generation {
+			s.hold = hold{h.Clock.Now(), bundle.UID, bundle.Generation, bundle.Annotations[revision.RollbackAnnotation]}
 		}
 		seen = s.hold
 	})
 	return seen
+}
+
+// forgetEndedHold waits for the agent to end the hold. Until then it may still correct a restored status.running, which
+// invalidates the confirmation, but not the change of the Bundle that led to it.
+func (h *handler) forgetEndedHold(bd *fleet.BundleDeployment) {
+	if bd != nil && bdstatus.WaitReason(bd) != fleet.BundleDeploymentReasonHeldAfterRestore && !h.state.deployments.get(bd.UID).hold.since.IsZero() {
+		h.state.deployments.update(bd.UID, func(s *deploymentState) { s.hold = hold{} })
+	}
 }

@@ -26,9 +26,11 @@ func writtenAt(generation int64, at time.Time, fields string) func(*fleet.Bundle
 	}
 }
 
-func (w *world) agentHolds(cluster string) {
+func (w *world) agentHolds(cluster string) { w.agentHoldsAt(cluster, afterBackup) }
+
+func (w *world) agentHoldsAt(cluster string, running fleet.RunningVersion) {
 	bd := w.deployment(cluster)
-	bd.Status.Running = &afterBackup
+	bd.Status.Running = &running
 	conditions.SetCondition(&bd.Status.Conditions, fleet.BundleDeploymentConditionDeployed, metav1.ConditionFalse, fleet.BundleDeploymentReasonHeldAfterRestore, "held", now)
 	w.deployments.Add(bd)
 }
@@ -130,4 +132,25 @@ func TestHoldsEndWithinTheRolloutLimits(t *testing.T) {
 	w.edit()
 	assert.True(t, w.confirmed("b"))
 	assert.Equal(t, w.deployment("a").Spec.DeploymentID, w.deployment("b").Spec.DeploymentID)
+}
+
+// After an etcd restore, an agent may report the hold before it corrects status.running.
+func TestAChangeEndsAHoldWhoseRunningVersionIsCorrectedLater(t *testing.T) {
+	w := heldWorld(t)
+	w.agentHoldsAt("a", fleet.RunningVersion{DeploymentID: "from the backup"})
+	w.edit()
+	w.edit(at(2, "c2", "v2"))
+	w.edit()
+	w.agentHolds("a")
+	w.edit()
+	require.True(t, w.confirmed("a"))
+
+	bd := w.deployment("a")
+	bd.Status.Conditions = nil
+	w.deployments.Add(bd)
+	w.edit()
+	next := fleet.RunningVersion{DeploymentID: "after another backup"}
+	w.agentHoldsAt("a", next)
+	w.edit()
+	assert.NotEqual(t, handoff.Confirmation(next), w.deployment("a").Annotations[handoff.ConfirmAnnotation], "the change predates this hold")
 }
