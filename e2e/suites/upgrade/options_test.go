@@ -53,10 +53,7 @@ func changes(t *testing.T) []change {
 			"agentTolerations":             []any{toleration("b"), toleration("a")},
 			"agentSchedulingCustomization": scheduling,
 		}, true},
-		// These are separate steps: an import cannot remove a field that the agent's release added, so if it comes first, the
-		// release rolls the agent again.
-		one("agentSchedulingCustomization", nil),
-		one("redeployAgentGeneration", 1),
+		{"redeploy generation, no scheduling of its own", map[string]any{"redeployAgentGeneration": 1, "agentSchedulingCustomization": nil}, false},
 		one("agentResources", map[string]any{"requests": map[string]any{"memory": "64Mi"}}),
 		one("agentAffinity", map[string]any{"podAffinity": map[string]any{}}),
 		one("hostNetwork", true),
@@ -99,6 +96,32 @@ func TestEveryChangeOfItsOptionsRollsAnAgentOnce(t *testing.T) {
 	for i, c := range b.three {
 		require.Equal(t, states[i], c.settle(t, "as it was", nil), c.name)
 	}
+}
+
+// The pause makes the import update the Deployment before the agent's release does.
+func TestARedeployRemovesOptionsInOneRollout(t *testing.T) {
+	stage.RequireFull(t, "it rolls an agent twice more")
+	c := theBed(t).three[0]
+	s := c.joined(t)
+	c.change(t, map[string]any{
+		"agentEnvVars":                 []any{map[string]any{"name": "OF_THE_RELEASE", "value": "a"}},
+		"agentResources":               map[string]any{"limits": map[string]any{"memory": "1Gi"}},
+		"agentSchedulingCustomization": map[string]any{"priorityClass": map[string]any{"value": 1000}},
+	})
+	s = c.rolledOnce(t, s, "with more options")
+	c.change(t, map[string]any{"paused": true})
+	await(t, "the pause", func(ctx context.Context) (bool, string, error) {
+		bd, err := stage.Get[fleet.BundleDeployment](ctx, c.Hub, fleet.SchemeGroupVersion.WithResource(fleet.BundleDeploymentResourceName),
+			names.ClusterNamespace(stage.Workspace, c.name), names.AgentBundle(c.name))
+		return bd != nil && bd.Spec.Paused, "", err
+	})
+	c.change(t, map[string]any{"agentEnvVars": nil, "agentResources": nil, "agentSchedulingCustomization": nil, "redeployAgentGeneration": 5})
+	await(t, "the import", func(ctx context.Context) (bool, string, error) {
+		now, _, seen, err := c.look(ctx)
+		return now.generation != s.generation, seen, err
+	})
+	c.change(t, map[string]any{"paused": false})
+	c.rolledOnce(t, s, "without them")
 }
 
 // isScheduled waits until there are the PriorityClass and the PodDisruptionBudget of an agent, or neither. Agents of one

@@ -72,6 +72,11 @@ func (h *handler) deploy(ctx context.Context, d *clientfactory.Downstream, f fac
 	if err := renewClass(ctx, d, objects); err != nil {
 		return err
 	}
+	if s.namespace != nil {
+		if err := updatePodSpec(ctx, d, objects); err != nil {
+			return fmt.Errorf("updating the agent's Deployment: %w", err)
+		}
+	}
 	if err := d.ApplySet(ctx, names.AgentSet(f.options.Scope), agentKinds, objects...); err != nil {
 		return err
 	}
