@@ -214,3 +214,15 @@ func TestAPinThatCannotBeReadIsTheNextThingToMend(t *testing.T) {
 	assert.Contains(t, e.Next, "restore the Cluster's")
 	assert.Equal(t, []string{"fleet registration deny request-new -n fleet-default"}, e.Requests[0].Commands)
 }
+
+func TestARestoredRequestOfThePinnedKeyIsNotToBeDenied(t *testing.T) {
+	pinned := func(f *Facts) {
+		f.Cluster.Annotations[names.IdentityAnnotation] = registration.Pin{Fingerprint: fingerprint(oneKey)}.Annotation()
+	}
+	own := Explain(byAgent(placed, pinned, tokenNamed("edge"), asked("restored", time.Minute, refused("RequesterMismatch"))))
+	assert.Contains(t, own.Next, "the values of a new token")
+	assert.NotContains(t, own.Next, "deny")
+
+	other := Explain(byAgent(placed, pinned, tokenNamed("edge"), asked("new", time.Minute, anotherKey, refused("RequesterMismatch"))))
+	assert.Contains(t, other.Next, "deny it")
+}

@@ -71,6 +71,16 @@ func (v *view) nextOfRequest(r Request) string {
 	return text + "."
 }
 
+// nextOfRefusal does not suggest denying the Cluster's own key, which would prevent its recovery. After a restore, that
+// key's ClusterRegistration names a token that was recreated.
+func (v *view) nextOfRefusal(r Request) string {
+	pin, _ := registration.PinOf(v.Cluster.Annotations)
+	if pin != nil && pin.Fingerprint == r.KeyFingerprint && r.Reason == "RequesterMismatch" {
+		return v.nextOfLost()
+	}
+	return v.nextOfRequest(r)
+}
+
 func alternatives(commands []string) string {
 	quoted := make([]string, len(commands))
 	for i, c := range commands {
@@ -95,7 +105,7 @@ func (v *view) nextOf(step Step) string {
 		return v.nextOfAbsence()
 	case StepGrant:
 		if v.current != nil && !v.current.Status.Granted {
-			return v.nextOfRequest(NewRequest(v.current, v.Cluster, v.tokenFor(v.current)))
+			return v.nextOfRefusal(NewRequest(v.current, v.Cluster, v.tokenFor(v.current)))
 		}
 	case StepCredential:
 		if step.State == Failed {
