@@ -1029,8 +1029,8 @@ spec:
   matchConditions:
   - expression: 'request.userInfo.username != ''system:serviceaccount:cattle-fleet-system:fleet-controller''
       && [''fleet.cattle.io/identity'', ''fleet.cattle.io/import'', ''fleet.cattle.io/place'',
-      ''fleet.cattle.io/restored''].exists(key, request.operation == ''CREATE'' ?
-      object.metadata.?annotations[?key].hasValue() : object.metadata.?annotations[?key]
+      ''fleet.cattle.io/restored'', ''fleet.cattle.io/restore-id''].exists(key, request.operation
+      == ''CREATE'' ? object.metadata.?annotations[?key].hasValue() : object.metadata.?annotations[?key]
       != oldObject.metadata.?annotations[?key])'
     name: changes-the-hubs-own
   matchConstraints:
@@ -1046,12 +1046,12 @@ spec:
       - clusters
   validations:
   - expression: authorizer.group('fleet.cattle.io').resource('clusterregistrations').subresource('status').namespace(request.namespace).check('patch').allowed()
-    message: annotations fleet.cattle.io/identity, import and place of a Cluster are
-      managed by the hub
-    messageExpression: '''the hub manages annotations fleet.cattle.io/identity, import
-      and place of a Cluster, and '' + request.userInfo.username + '' may not approve
-      ClusterRegistrations (patch clusterregistrations/status) in namespace '' + request.namespace
-      + '': leave them unchanged'''
+    message: annotations fleet.cattle.io/identity, import, place, restored and restore-id
+      of a Cluster are managed by the hub
+    messageExpression: '''the hub manages annotations fleet.cattle.io/identity, import,
+      place, restored and restore-id of a Cluster, and '' + request.userInfo.username
+      + '' may not approve ClusterRegistrations (patch clusterregistrations/status)
+      in namespace '' + request.namespace + '': leave them unchanged'''
     reason: Forbidden
 status: {}
 ---
@@ -1152,9 +1152,9 @@ spec:
   failurePolicy: Fail
   matchConditions:
   - expression: 'request.userInfo.username != ''system:serviceaccount:cattle-fleet-system:fleet-controller''
-      && [''fleet.cattle.io/owner'', ''fleet.cattle.io/place''].exists(key, request.operation
-      == ''CREATE'' ? object.metadata.?annotations[?key].orValue('''') != '''' : object.metadata.?annotations[?key].orValue('''')
-      != oldObject.metadata.?annotations[?key].orValue(''''))'
+      && [''fleet.cattle.io/owner'', ''fleet.cattle.io/place'', ''fleet.cattle.io/restore-id''].exists(key,
+      request.operation == ''CREATE'' ? object.metadata.?annotations[?key].orValue('''')
+      != '''' : object.metadata.?annotations[?key].orValue('''') != oldObject.metadata.?annotations[?key].orValue(''''))'
     name: marks-it
   matchConstraints:
     resourceRules:
@@ -1169,10 +1169,11 @@ spec:
       - namespaces
   validations:
   - expression: authorizer.group('').resource('namespaces').check('delete').allowed()
-    message: annotations fleet.cattle.io/owner and place are managed by the hub
-    messageExpression: '''annotations fleet.cattle.io/owner and place record which
-      Cluster owns a namespace, and '' + request.userInfo.username + '' may not delete
-      namespaces: leave the annotations unchanged'''
+    message: annotations fleet.cattle.io/owner, place and restore-id are managed by
+      the hub
+    messageExpression: '''annotations fleet.cattle.io/owner, place and restore-id
+      record which Cluster owns a namespace, and '' + request.userInfo.username +
+      '' may not delete namespaces: leave the annotations unchanged'''
     reason: Forbidden
 status: {}
 ---

@@ -6,6 +6,8 @@ const (
 	HubIdentitySecret = "fleet-hub-identity"
 	// RestoredAnnotation assigns a restored namespace to a restored Cluster, by their new UIDs.
 	RestoredAnnotation = "fleet.cattle.io/restored"
+	// RestoreIDAnnotation links a Cluster to its namespace in a backup, whose objects get new UIDs when they are restored.
+	RestoreIDAnnotation = "fleet.cattle.io/restore-id"
 	// IssuerAnnotation on an import token names the restored hub that created it, by its kube-system UID.
 	IssuerAnnotation = "fleet.cattle.io/issuer"
 	// AnnouncementAnnotation on a heartbeat Lease tells the agent how to reach the hub.

@@ -267,17 +267,17 @@ spec:
     - name: changes-the-hubs-own
       expression: >-
         request.userInfo.username != {{ squote $hub }} &&
-        ['fleet.cattle.io/identity', 'fleet.cattle.io/import', 'fleet.cattle.io/place', 'fleet.cattle.io/restored'].exists(key,
+        ['fleet.cattle.io/identity', 'fleet.cattle.io/import', 'fleet.cattle.io/place', 'fleet.cattle.io/restored', 'fleet.cattle.io/restore-id'].exists(key,
         request.operation == 'CREATE' ? object.metadata.?annotations[?key].hasValue() :
         object.metadata.?annotations[?key] != oldObject.metadata.?annotations[?key])
   validations:
     - expression: >-
         authorizer.group('fleet.cattle.io').resource('clusterregistrations').subresource('status').namespace(request.namespace).check('patch').allowed()
       messageExpression: >-
-        'the hub manages annotations fleet.cattle.io/identity, import and place of a Cluster, and ' + request.userInfo.username +
+        'the hub manages annotations fleet.cattle.io/identity, import, place, restored and restore-id of a Cluster, and ' + request.userInfo.username +
         ' may not approve ClusterRegistrations (patch clusterregistrations/status) in namespace ' + request.namespace +
         ': leave them unchanged'
-      message: annotations fleet.cattle.io/identity, import and place of a Cluster are managed by the hub
+      message: annotations fleet.cattle.io/identity, import, place, restored and restore-id of a Cluster are managed by the hub
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -373,15 +373,15 @@ spec:
     - name: marks-it
       expression: >-
         request.userInfo.username != {{ squote $hub }} &&
-        ['fleet.cattle.io/owner', 'fleet.cattle.io/place'].exists(key,
+        ['fleet.cattle.io/owner', 'fleet.cattle.io/place', 'fleet.cattle.io/restore-id'].exists(key,
         request.operation == 'CREATE' ? object.metadata.?annotations[?key].orValue('') != '' :
         object.metadata.?annotations[?key].orValue('') != oldObject.metadata.?annotations[?key].orValue(''))
   validations:
     - expression: authorizer.group('').resource('namespaces').check('delete').allowed()
       messageExpression: >-
-        'annotations fleet.cattle.io/owner and place record which Cluster owns a namespace, and ' + request.userInfo.username +
+        'annotations fleet.cattle.io/owner, place and restore-id record which Cluster owns a namespace, and ' + request.userInfo.username +
         ' may not delete namespaces: leave the annotations unchanged'
-      message: annotations fleet.cattle.io/owner and place are managed by the hub
+      message: annotations fleet.cattle.io/owner, place and restore-id are managed by the hub
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -16,7 +16,7 @@ import (
 	"github.com/rancher/fleet/pkg/names"
 )
 
-// The hub's identity does not change, so only the missing owner references show that the objects are from a backup.
+// The hub's identity does not change, so only new UIDs and missing owner references show that the objects are from a backup.
 func TestAClusterRestoredIntoTheSameHubReconnects(t *testing.T) {
 	const name, agentNamespace = "restored", "restored-system"
 	y := ofTheYard(t)
@@ -44,10 +44,15 @@ func TestAClusterRestoredIntoTheSameHubReconnects(t *testing.T) {
 			return err == nil, "", err
 		})
 	}
+	namespace, err := y.Hub.Kube.CoreV1().Namespaces().Get(t.Context(), original.Status.Namespace, metav1.GetOptions{})
+	require.NoError(t, err)
 	y.delete(t, lives, name)
 	y.awaitGone(t, empty)
 
-	_, err := y.controller.Stop(grace)
+	_, err = y.controller.Stop(grace)
+	require.NoError(t, err)
+	namespace.UID, namespace.ResourceVersion = "", ""
+	namespace, err = y.Hub.Kube.CoreV1().Namespaces().Create(t.Context(), namespace, metav1.CreateOptions{})
 	require.NoError(t, err)
 	for _, part := range parts {
 		part.backup.SetOwnerReferences(nil)
@@ -63,6 +68,9 @@ func TestAClusterRestoredIntoTheSameHubReconnects(t *testing.T) {
 		return c.UID != original.UID && stage.Connected(c) && conditions.IsTrue(c.Status.Conditions, fleet.ClusterConditionImported)
 	})
 	require.NoError(t, err)
+	kept, err := y.Hub.Kube.CoreV1().Namespaces().Get(t.Context(), namespace.Name, metav1.GetOptions{})
+	require.NoError(t, err)
+	require.Equal(t, namespace.UID, kept.UID)
 	y.delete(t, lives, name)
 	y.awaitGone(t, empty)
 }

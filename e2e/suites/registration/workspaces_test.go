@@ -102,7 +102,7 @@ func (b *bed) leavesTheHubsAnnotations(t *testing.T) {
 	const workspace = "binders"
 	editor := b.withRightsIn(t, workspace, "clusters").Dynamic.Resource(stage.Clusters).Namespace(workspace)
 	admin := b.Hub.Dynamic.Resource(stage.Clusters).Namespace(workspace)
-	kept := []string{names.IdentityAnnotation, names.ImportAnnotation, names.PlaceAnnotation, names.RestoredAnnotation}
+	kept := []string{names.IdentityAnnotation, names.ImportAnnotation, names.PlaceAnnotation, names.RestoredAnnotation, names.RestoreIDAnnotation}
 	patch := func(value any, key string) []byte {
 		raw, err := json.Marshal(map[string]any{"metadata": map[string]any{"annotations": map[string]any{key: value}}})
 		require.NoError(t, err)
@@ -221,12 +221,12 @@ func TestNobodyWaitsInTheNamespaceOfACluster(t *testing.T) {
 	require.True(t, deniedBy("fleet-cluster-namespace", err), "%v", err)
 
 	// Nor take it off, or say that it is of another round.
-	for _, key := range []string{names.OwnerAnnotation, names.PlaceAnnotation} {
+	for _, key := range []string{names.OwnerAnnotation, names.PlaceAnnotation, names.RestoreIDAnnotation} {
 		_, own := w.agentOf(t, edge1)
 		kept, err := who.Kube.CoreV1().Namespaces().Get(t.Context(), own.Status.Namespace, metav1.GetOptions{})
 		require.NoError(t, err)
 		require.NotEmpty(t, kept.Annotations[names.OwnerAnnotation])
-		kept.Annotations[key] = map[string]string{names.PlaceAnnotation: "7"}[key]
+		kept.Annotations[key] = map[string]string{names.PlaceAnnotation: "7", names.RestoreIDAnnotation: "other"}[key]
 		_, err = who.Kube.CoreV1().Namespaces().Update(t.Context(), kept, metav1.UpdateOptions{DryRun: inVain})
 		require.True(t, deniedBy("fleet-cluster-namespace", err), "%s: %v", key, err)
 	}

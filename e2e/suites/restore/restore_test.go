@@ -41,6 +41,7 @@ func TestClustersSurviveTheirHub(t *testing.T) {
 	step("hub destroyed and restored with status", f.restoreDestroyedHub)
 	step("restored from an etcd snapshot", f.restoreSnapshot)
 	step("Cluster recreated", f.recreateCluster)
+	step("restored into the same cluster", f.restoreIntoSameCluster)
 	step("restored without status beside a live hub", f.restoreBesideLiveHub)
 	step("only workspaces restored", f.restoreWorkspaces)
 	step("restored into a running hub", f.restoreIntoRunningHub)
@@ -105,16 +106,35 @@ func (f *fixture) restoreDestroyedHub(t *testing.T) {
 
 func (f *fixture) recreateCluster(t *testing.T) {
 	stage.RequireFull(t, "it waits for a namespace to be deleted")
-	clusters := f.hub.Hub.Dynamic.Resource(stage.Clusters).Namespace(stage.Workspace)
-	saved, err := clusters.Get(t.Context(), joined, metav1.GetOptions{})
+	saved, err := f.hub.Hub.Dynamic.Resource(stage.Clusters).Namespace(stage.Workspace).Get(t.Context(), joined, metav1.GetOptions{})
 	require.NoError(t, err)
-	require.NoError(t, clusters.Delete(t.Context(), joined, metav1.DeleteOptions{}))
-	stage.AwaitWithin(t, timeout, "the deletion", func(ctx context.Context) (bool, string, error) {
-		_, err := clusters.Get(ctx, joined, metav1.GetOptions{})
-		return apierrors.IsNotFound(err), fmt.Sprint(err), nil
-	})
+	f.deleteCluster(t, joined)
 	backup{stage.Clusters: {*saved}}.restore(t, f.hub.Hub, false)
 	f.deliver(t, "after-recreate", joined)
+}
+
+// deleteCluster waits until the hub has deleted the cluster namespace too.
+func (f *fixture) deleteCluster(t *testing.T, name string) {
+	clusters := f.hub.Hub.Dynamic.Resource(stage.Clusters).Namespace(stage.Workspace)
+	require.NoError(t, clusters.Delete(t.Context(), name, metav1.DeleteOptions{}))
+	stage.AwaitWithin(t, timeout, "the deletion of "+name, func(ctx context.Context) (bool, string, error) {
+		_, cluster := clusters.Get(ctx, name, metav1.GetOptions{})
+		_, namespace := f.hub.Hub.Kube.CoreV1().Namespaces().Get(ctx, names.ClusterNamespace(stage.Workspace, name), metav1.GetOptions{})
+		return apierrors.IsNotFound(cluster) && apierrors.IsNotFound(namespace), fmt.Sprint(cluster, namespace), nil
+	})
+}
+
+func (f *fixture) restoreIntoSameCluster(t *testing.T) {
+	stage.RequireFull(t, "it waits for namespaces to be deleted")
+	for _, complete := range []bool{false, true} {
+		saved := takeBackup(t, f.hub.Hub)
+		f.deleteCluster(t, imported)
+		f.deleteCluster(t, joined)
+		require.NoError(t, f.hub.StopProcesses(timeout))
+		saved.restore(t, f.hub.Hub, complete)
+		f.startController(t, f.recoveryAddress)
+		f.deliver(t, fmt.Sprint("same-cluster-", complete), imported, joined)
+	}
 }
 
 func (f *fixture) restoreBesideLiveHub(t *testing.T) {

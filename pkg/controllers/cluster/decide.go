@@ -64,7 +64,7 @@ func decide(in input) decision {
 		d.blocked = fmt.Sprintf("namespace %s is still being deleted; it will be recreated afterwards", d.name)
 		return d
 	case !registration.IsPlaceOf(in.namespace, in.cluster):
-		d.blocked = fmt.Sprintf("namespace %s belongs to another cluster (annotations %s, %s, %s). If this hub was restored from a backup, restore Secret %s too. If that cluster and all its resources were permanently removed, delete the namespace; otherwise use a different name for this Cluster",
+		d.blocked = fmt.Sprintf("namespace %s belongs to another cluster (annotations %s, %s, %s). If this hub was restored from a backup, restore the Cluster's annotations and Secret %s too. If that cluster and all its resources were permanently removed, delete the namespace; otherwise use a different name for this Cluster",
 			d.name, names.ClusterNamespaceAnnotation, names.ClusterAnnotation, names.OwnerAnnotation, names.HubIdentitySecret)
 		return d
 	}
@@ -88,6 +88,9 @@ func prepared(c *fleet.Cluster, clientID string) (*fleet.Cluster, bool) {
 	changed := false
 	if !slices.Contains(updated.Finalizers, names.ClusterFinalizer) {
 		updated.Finalizers = append(updated.Finalizers, names.ClusterFinalizer)
+		if c.Annotations[names.RestoreIDAnnotation] == "" { // saves the restore controller a write
+			metav1.SetMetaDataAnnotation(&updated.ObjectMeta, names.RestoreIDAnnotation, string(c.UID))
+		}
 		changed = true
 	}
 	if updated.Spec.ClientID == "" && updated.Spec.KubeConfigSecret != "" && !registration.IsManagedElsewhere(c) {
@@ -133,6 +136,9 @@ func newNamespace(c *fleet.Cluster, name string) *corev1.Namespace {
 			names.OwnerAnnotation:            ownerOf(c),
 		},
 	}}
+	if id := c.Annotations[names.RestoreIDAnnotation]; id != string(c.UID) && names.IsUID(id) {
+		ns.Annotations[names.RestoreIDAnnotation] = id
+	}
 	if round := roundOf(c); round > 0 {
 		ns.Annotations[names.PlaceAnnotation] = registration.Place{Round: round}.Annotation()
 	}

@@ -130,7 +130,7 @@ func takenElsewhere(m mark, p place) *takenError {
 	return &takenError{place: p, importError: importError{reason: reasonTaken, final: true, err: errors.New(
 		"namespace " + p.namespace + " of the cluster was taken over by " + who + "; this hub no longer manages the agent. Delete this Cluster, " +
 			"or reclaim the agent: increase spec.redeployAgentGeneration, or remove annotation " + names.AgentOwnerAnnotation +
-			" from that namespace")}}
+			" from that namespace. If this hub was restored from a backup, restore Secret " + names.HubIdentitySecret + " instead")}}
 }
 
 // claimTries bounds how often a namespace that others write to is looked at again before it is marked.

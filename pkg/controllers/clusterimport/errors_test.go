@@ -115,7 +115,7 @@ func TestWhatAForeignClusterSaysIsCutBetweenCharacters(t *testing.T) {
 }
 
 func TestNoCredentialIsRepeated(t *testing.T) {
-	token := jwt("uid")
+	token := jwt(tokenName, "uid")
 	for _, text := range []string{
 		"you sent Authorization: Bearer kubeconfig-user:abcdef, go away", "no: " + token + " is bad", "token=" + token, "bearer\t" + token, "bearer\x00" + "abcdef",
 	} {
@@ -316,7 +316,7 @@ func TestAnEndedKubeconfigIsNamedAsTheLikelyCause(t *testing.T) {
 
 // FuzzPlain: a foreign cluster, and whoever stands on the way to it, choose the words of an error. They end in a condition.
 func FuzzPlain(f *testing.F) {
-	token := jwt("uid")
+	token := jwt(tokenName, "uid")
 	for _, seed := range []string{
 		"", "no", "\x1b[2J\x00", "\xff\xfe", "\u202eevil\u2028", strings.Repeat("x", 100<<10), strings.Repeat("ä", 1000), "Authorization: Bearer " + token,
 		strings.Repeat("x", maxText-10) + token, strings.Repeat("y", 8*maxText-20) + token, "BEARER\u00a0" + token, "bearer\n" + token, token + token,

@@ -236,7 +236,7 @@ func (h *hub) answerTokenOf(t *testing.T, token *fleet.ClusterRegistrationToken)
 		Namespace: hubNames().Registration, Name: names.Account(token.Name, string(token.UID)), UID: types.UID(uid),
 		Annotations: map[string]string{names.OwnerAnnotation: "ClusterRegistrationToken/" + workspace + "/" + token.Name + "/" + string(token.UID)},
 	}})
-	h.secrets.Add(valuesOf(t, token, jwt(uid)))
+	h.secrets.Add(valuesOf(t, token, jwt(token.Name, string(token.UID))))
 }
 
 func valuesOf(t *testing.T, token *fleet.ClusterRegistrationToken, jwt string) *corev1.Secret {
@@ -256,9 +256,12 @@ func valuesOf(t *testing.T, token *fleet.ClusterRegistrationToken, jwt string) *
 	}
 }
 
-func jwt(accountUID string) string {
+// jwt is the credential of a token's import account.
+func jwt(token, tokenUID string) string {
+	account := names.Account(token, tokenUID)
 	claims, _ := json.Marshal(map[string]any{
-		"sub": "system:serviceaccount:clusters:a", "kubernetes.io": map[string]any{"serviceaccount": map[string]string{"name": "a", "uid": accountUID}},
+		"sub":           "system:serviceaccount:clusters:" + account,
+		"kubernetes.io": map[string]any{"serviceaccount": map[string]string{"name": account, "uid": "account-of-" + tokenUID}},
 	})
 	return "eyJhbGciOiJub25lIn0." + base64.RawURLEncoding.EncodeToString(claims) + ".c2ln"
 }

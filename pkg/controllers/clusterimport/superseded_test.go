@@ -91,7 +91,7 @@ func TestAnImportThatHasTakenTheTokenAwayIsMadeToItsEnd(t *testing.T) {
 			assert.Equal(t, "Imported", h.imported(t).Reason)
 			assert.NotEqual(t, before.TokenUID, string(token.UID))
 			assert.Equal(t, string(token.UID), record(t, h).TokenUID)
-			assert.Equal(t, jwt("account-of-"+string(token.UID)), d.bootstrapToken(t), "the one that lives")
+			assert.Equal(t, jwt(tokenName, string(token.UID)), d.bootstrapToken(t), "the one that lives")
 			assert.False(t, record(t, h).Superseded, "this one counts")
 			assert.Equal(t, reason.attempts, record(t, h).Attempts)
 
@@ -126,7 +126,7 @@ func TestATokenThatIsTakenAwayIsReplacedWhereverTheHubEnds(t *testing.T) {
 			h.answerToken(t)
 			h.work1(t)
 			assert.Equal(t, "Imported", h.imported(t).Reason)
-			assert.Equal(t, jwt("account-of-"+record(t, h).TokenUID), d.bootstrapToken(t))
+			assert.Equal(t, jwt(tokenName, record(t, h).TokenUID), d.bootstrapToken(t))
 			assert.NotEqual(t, before, d.bootstrapToken(t))
 		})
 	}

@@ -108,8 +108,9 @@ func (h *handler) readValues(f facts, p plan, token *fleet.ClusterRegistrationTo
 	if bootstrap.Token == "" {
 		return nil, nil, nil
 	}
-	if claims, err := registration.ParseClaims(bootstrap.Token); err == nil && claims.Namespace == token.Namespace && claims.Namespace != f.namespaces.Registration {
-		return nil, nil, nil // upstream Fleet's values, which the token controller is about to replace
+	if claims, err := registration.ParseClaims(bootstrap.Token); err == nil &&
+		(claims.Account != names.Account(token.Name, string(token.UID)) || claims.Namespace == token.Namespace && claims.Namespace != f.namespaces.Registration) {
+		return nil, nil, nil // values from a backup or from upstream Fleet, which the token controller is about to replace
 	}
 	if err := bootstrap.Validate(); err != nil {
 		return nil, nil, fmt.Errorf("values of token %s: %w", token.Name, err)

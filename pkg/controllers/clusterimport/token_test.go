@@ -110,7 +110,7 @@ func TestValuesThatAreNotThisTokensAreWaitedFor(t *testing.T) {
 	} {
 		h := newHub(t)
 		h.tokens.Add(importToken())
-		secret := valuesOf(t, importToken(), jwt("u"))
+		secret := valuesOf(t, importToken(), jwt(tokenName, string(importToken().UID)))
 		change(secret)
 		h.secrets.Add(secret)
 		b, err := h.bootstrap(t, plan{})
@@ -127,7 +127,7 @@ func TestValuesThatAreWrongAreAnErrorWithoutTheToken(t *testing.T) {
 	} {
 		h := newHub(t)
 		h.tokens.Add(importToken())
-		secret := valuesOf(t, importToken(), jwt("u"))
+		secret := valuesOf(t, importToken(), jwt(tokenName, string(importToken().UID)))
 		document := string(secret.Data[registration.KeyValues])
 		require.Contains(t, document, change[0])
 		secret.Data[registration.KeyValues] = []byte(strings.Replace(document, change[0], change[1], 1))
@@ -135,7 +135,7 @@ func TestValuesThatAreWrongAreAnErrorWithoutTheToken(t *testing.T) {
 		_, err := h.bootstrap(t, plan{})
 		require.ErrorContains(t, err, says)
 		assert.ErrorContains(t, err, tokenName)
-		assert.NotContains(t, err.Error(), jwt("u"))
+		assert.NotContains(t, err.Error(), jwt(tokenName, string(importToken().UID)))
 	}
 }
 
@@ -288,4 +288,19 @@ func TestATokenRestoredIntoTheSameClusterIsReplaced(t *testing.T) {
 			assert.True(t, ownedBy(h.tokens.Live(workspace, tokenName), cluster()))
 		})
 	}
+}
+
+// Some restore tools update owner references, so the Secret looks as if it belonged to the new token.
+func TestRestoredValuesAreNotGivenToTheAgent(t *testing.T) {
+	h := newHub(t)
+	h.tokens.Add(importToken())
+	h.secrets.Add(valuesOf(t, importToken(), jwt(tokenName, "before-the-restore")))
+	bootstrap, err := h.bootstrap(t, plan{})
+	require.NoError(t, err)
+	assert.Nil(t, bootstrap)
+
+	h.answerToken(t)
+	bootstrap, err = h.bootstrap(t, plan{})
+	require.NoError(t, err)
+	assert.NotNil(t, bootstrap)
 }

@@ -43,12 +43,14 @@ func newCluster(in input) *fleet.Cluster {
 			Namespace:  r.Namespace,
 			Labels:     clusterLabels(in),
 			Finalizers: []string{names.ClusterFinalizer},
+			// The Cluster's own UID is not known yet.
+			Annotations: map[string]string{names.RestoreIDAnnotation: string(r.UID)},
 		},
 		Spec: fleet.ClusterSpec{ClientID: r.Spec.ClientID},
 	}
 	c.Labels[names.ClusterLabel] = names.LabelValue(c.Name)
 	if pin := boundPin(r); pin != nil {
-		c.Annotations = map[string]string{names.IdentityAnnotation: pin.Annotation()}
+		c.Annotations[names.IdentityAnnotation] = pin.Annotation()
 	}
 	if r.Spec.Agent != nil && bounded(r.Spec.Agent.Options) {
 		seed(&c.Spec, r.Spec.Agent.Options)

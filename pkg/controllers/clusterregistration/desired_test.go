@@ -96,7 +96,7 @@ func TestTheNewClusterOfAnAgentThatSaysNothing(t *testing.T) {
 	c := newCluster(asked(request(keyless), byItself(func(t *fleet.ClusterRegistrationToken) { t.Spec.ClusterName = "chosen" })))
 	assert.Equal(t, "chosen", c.Name)
 	assert.Equal(t, map[string]string{"fleet.cattle.io/cluster": "chosen"}, c.Labels)
-	assert.Empty(t, c.Annotations)
+	assert.Equal(t, map[string]string{names.RestoreIDAnnotation: "uid-of-request-1"}, c.Annotations)
 	assert.Equal(t, fleet.ClusterSpec{ClientID: client}, c.Spec, "no list of pull secrets is not an empty one")
 }
 

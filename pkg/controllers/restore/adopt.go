@@ -18,8 +18,7 @@ import (
 const restoreWindow = 10 * time.Minute
 
 func (h handler) onCluster(key string, c *fleet.Cluster) (*fleet.Cluster, error) {
-	restoredAt := h.Identity.Get().RestoredAt()
-	if restoredAt.IsZero() || registration.IsSkipped(c) {
+	if registration.IsSkipped(c) {
 		return c, nil
 	}
 	place, err := registration.PlaceOf(c.Annotations)
@@ -27,25 +26,56 @@ func (h handler) onCluster(key string, c *fleet.Cluster) (*fleet.Cluster, error)
 		return c, nil // the cluster controller reports it
 	}
 	ns, err := kube.Optional(h.Namespaces.Cache().Get(names.ClusterPlace(c.Namespace, c.Name, place.Next(c.Spec.Revoked).Round)))
-	if err != nil || ns == nil || !shouldAdopt(c, ns, restoredAt) {
+	if err != nil || ns == nil {
 		return c, err
 	}
+	annotation, value := decide(c, ns, h.Identity.Get().RestoredAt())
+	if annotation == "" {
+		return c, nil
+	}
 	updated := c.DeepCopy()
-	metav1.SetMetaDataAnnotation(&updated.ObjectMeta, names.RestoredAnnotation, registration.Adoption(ns, c))
+	metav1.SetMetaDataAnnotation(&updated.ObjectMeta, annotation, value)
 	if updated, err = h.Clusters.Update(updated); err != nil {
-		return c, fmt.Errorf("adopting namespace %s for restored cluster %s: %w", ns.Name, key, err)
+		return c, fmt.Errorf("linking cluster %s to namespace %s: %w", key, ns.Name, err)
 	}
 	return updated, nil
 }
 
-func shouldAdopt(c *fleet.Cluster, ns *corev1.Namespace, restoredAt time.Time) bool {
-	if ns.DeletionTimestamp != nil || registration.IsAdopted(ns, c) || registration.IsPlaceOf(ns, c) {
-		return false
+// decide returns the annotation to set on a Cluster, if any: to adopt its namespace after a restore, or so that it can do
+// so after the next one.
+func decide(c *fleet.Cluster, ns *corev1.Namespace, restoredAt time.Time) (annotation, value string) {
+	switch own := registration.IsPlaceOf(ns, c); {
+	case ns.DeletionTimestamp != nil:
+	case own && !hasRestoreID(c, ns):
+		return names.RestoreIDAnnotation, defaultRestoreID(ns)
+	case own, registration.IsAdopted(ns, c):
+	case ns.Annotations[names.ClusterNamespaceAnnotation] != c.Namespace || ns.Annotations[names.ClusterAnnotation] != c.Name:
+	case hasRestoreID(c, ns) || isInWindow(c, ns, restoredAt):
+		return names.RestoredAnnotation, registration.Adoption(ns, c)
 	}
+	return "", ""
+}
+
+// hasRestoreID reports whether a Cluster is the namespace's owner, or a copy of it. Admission policies keep tenants from
+// setting the annotation on either.
+func hasRestoreID(c *fleet.Cluster, ns *corev1.Namespace) bool {
+	id := c.Annotations[names.RestoreIDAnnotation]
+	return id != "" && (id == ns.Annotations[names.RestoreIDAnnotation] || id == defaultRestoreID(ns))
+}
+
+// defaultRestoreID is the UID of the Cluster that a namespace was created for. Upstream Fleet records none.
+func defaultRestoreID(ns *corev1.Namespace) string {
+	if owner, ok := names.ParseOwnerRef(ns.Annotations[names.OwnerAnnotation]); ok {
+		return owner.UID
+	}
+	return ns.Name
+}
+
+// isInWindow recognizes a backup without restore IDs, which works only on a new Kubernetes cluster.
+func isInWindow(c *fleet.Cluster, ns *corev1.Namespace, restoredAt time.Time) bool {
 	deadline := restoredAt.Add(restoreWindow)
 	if _, owned := names.ParseOwnerRef(ns.Annotations[names.OwnerAnnotation]); !owned {
 		deadline = restoredAt // upstream Fleet sets no owner, but a tenant can create such a namespace too
 	}
-	return c.CreationTimestamp.Time.Before(deadline) && ns.CreationTimestamp.Time.Before(deadline) &&
-		ns.Annotations[names.ClusterNamespaceAnnotation] == c.Namespace && ns.Annotations[names.ClusterAnnotation] == c.Name
+	return !restoredAt.IsZero() && c.CreationTimestamp.Time.Before(deadline) && ns.CreationTimestamp.Time.Before(deadline)
 }
