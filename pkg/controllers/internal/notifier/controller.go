@@ -5,7 +5,10 @@ package notifier
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -17,6 +20,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/utils/clock"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
@@ -44,7 +48,9 @@ const (
 	pace = time.Second
 	// recheck finds what no watch reports: timeouts, and changes to Secrets, Policies and BundleDeployments. Watching those
 	// would cost every hub, with or without a Notifier.
-	recheck    = 10 * time.Second
+	recheck = 10 * time.Second
+	// maxBlocked limits the backoff of a rejected message while others wait behind it.
+	maxBlocked = 15 * time.Second
 	maxRequest = 64
 )
 
@@ -83,7 +89,10 @@ type state struct {
 	message  message
 	err      error
 	failures int
+	failedAt time.Time
 	sendAt   time.Time
+	// dropped describes the last message that was given up.
+	dropped string
 }
 
 // Register adds the watches, and returns the function that runs the workers.
@@ -155,6 +164,9 @@ func (h *handler) stateOf(key string, n *fleet.Notifier) *state {
 		return stored.(*state)
 	}
 	s := &state{tracker: newTracker(n.Status.Reported), uid: n.UID, lastSent: n.Status.LastSentTime, lastTest: n.Status.LastTest}
+	if ready := conditions.GetCondition(n.Status.Conditions, "Ready"); ready != nil && ready.Reason == reasonConfigured {
+		s.dropped = ready.Message
+	}
 	h.states.Store(key, s)
 	return s
 }
@@ -171,30 +183,74 @@ func (h *handler) test(ctx context.Context, s *state, n *fleet.Notifier, request
 	}
 }
 
-// deliver sends at most one message.
+// deliver sends the oldest message that is due.
 func (h *handler) deliver(ctx context.Context, s *state, n *fleet.Notifier, now time.Time) {
-	for s.outbox == nil {
-		b := s.next(now)
-		if b == nil {
+	if s.outbox == nil {
+		if s.outbox, s.message = s.nextMessage(n, now); s.outbox == nil {
 			return
 		}
-		if s.message = compose(b, n.Namespace, now); n.Spec.Severity == severityError && s.message.Severity != severityError {
-			s.done(b, now)
-		} else {
-			s.outbox = b
-		}
 	}
-	if now.Before(s.sendAt) {
+	due := !now.Before(s.sendAt)
+	if due {
+		s.tried = sets.New(s.outbox.changes...)
+	} else if blocksOthers := isRejection(s.err) && len(s.batches) > 0; !blocksOthers || s.tried == nil || now.Sub(s.failedAt) < maxBlocked {
 		return
 	}
-	if err := h.send(ctx, s, s.message); err != nil {
-		s.failures++
-		s.sendAt = h.Clock.Now().Add(max(retryBackoff.Delay(s.failures), httptransport.RetryAfter(err)))
+	err := h.send(ctx, s, s.message)
+	if isRejection(err) {
+		err = h.sendNextFirst(ctx, s, n, now)
+	} else if err == nil {
+		s.done(s.outbox, now)
+	}
+	if err != nil {
+		if s.failedAt = h.Clock.Now(); due || !isRejection(err) {
+			s.failures++
+			s.sendAt = s.failedAt.Add(max(retryBackoff.Delay(s.failures), httptransport.RetryAfter(err)))
+		}
 		logrus.WithField("notifier", n.Namespace+"/"+n.Name).Warnf("Failed to send a notification, retrying: %v", err)
 		return
 	}
-	s.done(s.outbox, now)
-	s.outbox, s.sendAt = nil, h.Clock.Now().Add(pace)
+	s.outbox, s.tried, s.sendAt = nil, nil, h.Clock.Now().Add(pace)
+}
+
+// nextMessage returns the oldest batch that is due and has the Notifier's severity, or nil.
+func (s *state) nextMessage(n *fleet.Notifier, now time.Time) (*batch, message) {
+	for b := s.next(now); b != nil; b = s.next(now) {
+		if m := compose(b, n.Namespace, now); n.Spec.Severity != severityError || m.Severity == severityError {
+			return b, m
+		}
+		s.done(b, now)
+	}
+	return nil, message{}
+}
+
+// sendNextFirst handles a rejected outbox. A wrong address or token gives the same status codes as a bad message, so the outbox
+// is dropped only if it is rejected again after the receiver accepted another message. It returns nil if the outbox is done.
+func (h *handler) sendNextFirst(ctx context.Context, s *state, n *fleet.Notifier, now time.Time) error {
+	next, m := s.nextMessage(n, now)
+	if next == nil {
+		return s.err
+	}
+	if err := h.send(ctx, s, m); err != nil {
+		s.tried.Insert(next.changes...)
+		return err
+	}
+	s.done(next, now)
+	switch err := h.send(ctx, s, s.message); {
+	case err == nil:
+		s.done(s.outbox, now)
+	case isRejection(err):
+		headline, _, _ := strings.Cut(s.message.Message, "\n")
+		s.err, s.dropped = nil, fmt.Sprintf("dropped the message %q at %s: %v, but accepted another one", headline, now.UTC().Format(time.RFC3339), err)
+		s.done(s.outbox, now)
+		s.done(next, now) // it may be newer for the same object
+	}
+	return s.err
+}
+
+func isRejection(err error) bool {
+	status, ok := errors.AsType[*httptransport.StatusError](err)
+	return ok && status.Code/100 == 4 && status.Code != http.StatusRequestTimeout && status.Code != http.StatusTooManyRequests
 }
 
 // send gives its worker back to the queue while it waits, so that a slow receiver delays no other Notifier.
@@ -227,7 +283,7 @@ func (h *handler) writeStatus(n *fleet.Notifier, s *state, reason string, failur
 		if failure != nil {
 			conditions.SetCondition(&status.Conditions, "Ready", corev1.ConditionFalse, reason, failure.Error(), h.Clock.Now())
 		} else {
-			conditions.SetCondition(&status.Conditions, "Ready", corev1.ConditionTrue, reasonConfigured, "", h.Clock.Now())
+			conditions.SetCondition(&status.Conditions, "Ready", corev1.ConditionTrue, reasonConfigured, s.dropped, h.Clock.Now())
 		}
 	})
 	return err

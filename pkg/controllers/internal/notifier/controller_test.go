@@ -66,6 +66,10 @@ func newFixture(t *testing.T, spec fleet.NotifierSpec) *fixture {
 	f.add("ops", spec, func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		f.requests <- request{r.Header, body}
+		if strings.Contains(string(body), "unacceptable") {
+			w.WriteHeader(http.StatusBadRequest)
+			return
+		}
 		w.Header().Set("Location", "/elsewhere")
 		w.WriteHeader(int(f.code.Load()))
 		_, _ = io.WriteString(w, "response to "+r.URL.Path)
@@ -147,6 +151,43 @@ func TestFailedSendsAreRetriedAndShown(t *testing.T) {
 	require.Len(t, sent, 2)
 	assert.Equal(t, "SourceFailed", decode[message](t, sent[:1]).Reason)
 	assert.Equal(t, "Recovered", decode[message](t, sent[1:]).Reason)
+	assert.Equal(t, "True Configured ", f.ready())
+}
+
+// names returns the objects of each message.
+func names(t *testing.T, sent []request) (all []string) {
+	for i := range sent {
+		all = append(all, decode[message](t, sent[i:i+1]).Metadata["names"])
+	}
+	return all
+}
+
+func TestRejectedMessageBlocksNoOther(t *testing.T) {
+	f := newFixture(t, fleet.NotifierSpec{Type: "webhook"})
+	f.fail("ns", "a", "unacceptable")
+	assert.Len(t, f.pass(300), 8)
+	assert.Equal(t, "False SendFailed the server answered 400 Bad Request", f.ready())
+	f.fail("ns", "b", "unacceptable")
+	assert.Equal(t, []string{"a", "a", "b"}, names(t, f.pass(20)))
+	f.fail("ns", "c", "broken")
+	assert.Equal(t, []string{"a", "c", "a"}, names(t, f.pass(16)))
+	f.fail("ns", "b", "")
+	assert.Empty(t, f.pass(60))
+	f.handler = newHandler(f.Deps)
+	assert.Empty(t, f.pass(20), "a restart")
+	assert.Regexp(t, `^True Configured dropped the message "Sync failed: HelmOp ns/a" .* 400 Bad Request`, f.ready())
+}
+
+func TestWrongTokenLosesNoMessage(t *testing.T) {
+	f := newFixture(t, fleet.NotifierSpec{Type: "webhook"})
+	f.code.Store(http.StatusUnauthorized)
+	f.fail("ns", "a", "broken")
+	f.pass(10)
+	f.fail("ns", "b", "broken")
+	assert.Contains(t, names(t, f.pass(100)), "b")
+	assert.Empty(t, f.notifiers.Live("ns", "ops").Status.Reported)
+	f.code.Store(http.StatusOK)
+	assert.Equal(t, []string{"a", "b"}, names(t, f.pass(300)))
 	assert.Equal(t, "True Configured ", f.ready())
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/internal/problem"
@@ -96,6 +97,8 @@ type batch struct {
 type tracker struct {
 	reported map[item]record
 	batches  map[topic]*batch
+	// tried are the changes that could not be sent since the last retry was due. They join no batch, which they might fail too.
+	tried sets.Set[change]
 }
 
 func newTracker(stored []fleet.ReportedProblem) *tracker {
@@ -187,6 +190,9 @@ func (t *tracker) findRecoveries(objects map[ref]object, heartbeat time.Duration
 }
 
 func (t *tracker) add(to topic, c change, quiet time.Duration, now time.Time) {
+	if t.tried.Has(c) {
+		return
+	}
 	b := t.batches[to]
 	if b == nil {
 		b = &batch{topic: to, seen: map[item]bool{}, first: now}
