@@ -1,12 +1,22 @@
 package safetext
 
-import "strings"
+import (
+	"regexp"
+	"strings"
+)
 
 const (
 	// maxAdvice is the longest clause after a cause that Shorten takes for advice.
 	maxAdvice = 200
 	// maxWord is the longest word that Shorten does not cut. Of a long name, URL or JSON value, a part is better than nothing.
 	maxWord = 24
+)
+
+// An imperative starts advice. The same words also start causes, such as "name is required" and "use of closed connection".
+var (
+	imperative = regexp.MustCompile(`[:;] (add|change|check|choose|correct|create|delete|encrypt|fix|move|name|omit|pass|recreate|remove|` +
+		`rename|restore|revert|run|see|select|set|sign|split|upgrade|use) `)
+	notImperative = regexp.MustCompile(`^\w+ (of|is|was|has|does|must|may|cannot|not|already|error)\b|fail(ed|ure)\W*$`)
 )
 
 // Shorten limits an error message to limit bytes and keeps its cause. Messages read "object: context: cause; advice", so it
@@ -22,12 +32,18 @@ func Shorten(message string, limit int) string {
 	room := limit - len(gap)
 	head := room / 3
 	tail := len(message) - (room - head)
+	withoutAdvice := func(advice int) string {
+		if advice < limit-len(end) {
+			return firstWords(message, limit-len(end)) + end
+		}
+		return Shorten(strings.ToValidUTF8(message[:advice], ""), limit-len(end)) + end
+	}
+	if advice := adviceAt(message); advice > head && len(message)-advice > (room-head)/2 && strings.LastIndex(message[:advice], ": ") < tail {
+		return withoutAdvice(advice)
+	}
 	if cause := strings.LastIndex(message, ": "); cause >= 0 && cause < tail {
 		if n := strings.Index(message[cause:], "; "); n >= 0 && len(message)-cause-n <= maxAdvice {
-			if limit -= len(end); cause+n < limit {
-				return firstWords(message, limit) + end
-			}
-			return Shorten(strings.ToValidUTF8(message[:cause+n], ""), limit) + end
+			return withoutAdvice(cause + n)
 		}
 		if missing := tail - cause - len(": "); missing > 0 && missing <= head/2 {
 			head, tail = head-missing, tail-missing
@@ -37,6 +53,16 @@ func Shorten(message string, limit int) string {
 		tail = end
 	}
 	return firstWords(message, head) + gap + strings.TrimLeft(strings.ToValidUTF8(message[tail:], ""), " ")
+}
+
+// adviceAt returns where a message ends in an instruction, as in "cause: set a field", or -1.
+func adviceAt(message string) int {
+	last := max(strings.LastIndex(message, ": "), 0)
+	found := imperative.FindStringIndex(message[last:])
+	if found == nil || notImperative.MatchString(message[last+found[0]+len(": "):]) {
+		return -1
+	}
+	return last + found[0]
 }
 
 // firstWords returns at most limit bytes of a longer text.

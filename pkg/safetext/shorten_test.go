@@ -15,6 +15,11 @@ func TestShortenKeepsTheCause(t *testing.T) {
 		"field is immutable":    "Job migrate: " + context + "field is immutable",
 		"authentication failed": "https://git.example.com/team/shop.git: authentication failed (HTTP 401); check the credentials and that they may read the repository",
 		"quota exceeded":        "Job migrate: " + strings.Repeat("skipped; ", 200) + "quota exceeded",
+		"requires a signed tag": "GitRepo shop: spec.verify.mode or a Policy requires a signed tag: set spec.revision to the name of a tag that a trusted key signed",
+		"is not configured":     "the hub's API server URL is not configured; set apiServerURL in the hub's configuration, or in the kubeconfig Secret",
+		"has no files":          "HelmOp shop: " + context + "it has no files: use the URL of the tarball" + strings.Repeat(", or another one", 20) + "; see the guide",
+		"closed network":        "cloning shop: " + context + "use of closed network connection",
+		"63 characters":         "Service shop: " + context + "name must have at most 63 characters",
 		"no such host":          strings.Repeat("é", 2000) + " no such host",
 	} {
 		for _, limit := range []int{72, 100, 256, 1024} {
@@ -40,7 +45,7 @@ func TestShortenKeepsWordsWhole(t *testing.T) {
 }
 
 func TestShortenObeysTheLimit(t *testing.T) {
-	random, pieces := rand.New(rand.NewPCG(1, 2)), []string{": ", "; ", "é", "🚢", "word", " "}
+	random, pieces := rand.New(rand.NewPCG(1, 2)), []string{"set ", ": ", "; ", "é", "🚢", "word", " "}
 	for range 5000 {
 		var message strings.Builder
 		for range random.IntN(40) {
