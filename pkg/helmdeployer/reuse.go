@@ -1,6 +1,7 @@
 package helmdeployer
 
 import (
+	"fmt"
 	"slices"
 
 	"helm.sh/helm/v3/pkg/release"
@@ -28,10 +29,12 @@ func (op *operation) reuseRevision(in render.Input, downloadErr error) error {
 		return downloadErr
 	}
 	op.reused, in.Fetched = revisions[i], revisions[i].Chart
-	releaseLog(op.owner).Infof("Using the manifest of revision %d, because the download failed: %v", op.reused.Version, downloadErr)
 	if err := reserve(op.ctx, len(op.reused.Manifest)); err != nil {
 		return err
 	}
-	op.bundle, err = render.Prepare(in)
-	return err
+	if op.bundle, err = render.Prepare(in); err != nil {
+		return err
+	}
+	op.bundle.Warnings = append(op.bundle.Warnings, fmt.Sprintf("reused the manifest of Helm revision %d, because the download failed: %v", op.reused.Version, downloadErr))
+	return nil
 }

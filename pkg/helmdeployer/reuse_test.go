@@ -52,6 +52,7 @@ func TestRollbackAfterARestartNeedsNoRepository(t *testing.T) {
 		deployed, err := w.deployer().Deploy(t.Context(), job(version))
 		require.NoError(t, err)
 		assert.Equal(t, []any{version, version, true}, []any{deployed.DeploymentID, deployed.ChartVersion, deployed.Signed})
+		assert.Regexp(t, `reused the manifest of Helm revision \d+, .*404`, deployed.Warnings)
 		assert.Equal(t, "v"+version, w.data("a")["key"])
 		assert.Equal(t, "v"+version, w.data("hook")["key"])
 		assert.Equal(t, version == "2.0.0", w.has("ConfigMap", appNamespace, "only-2.0.0"))

@@ -85,7 +85,9 @@ func (f *Finish) Render(in Context) (*Result, error) {
 		finish:      f, files: map[*unstructured.Unstructured]string{},
 	}
 	if in.Reuse != nil {
-		return r, r.reuse(in.Reuse)
+		err := r.reuse(in.Reuse)
+		r.warnRetained(in.Previous)
+		return r, err
 	}
 	files, err := runTemplates(c, in)
 	if err != nil {
