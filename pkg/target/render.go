@@ -101,11 +101,13 @@ func templateData(cluster *fleet.Cluster, labels map[string]string) map[string]a
 	if cluster.Spec.TemplateValues != nil && cluster.Spec.TemplateValues.Data != nil {
 		values = cluster.Spec.TemplateValues.Data
 	}
+	annotations := dictionary(cluster.Annotations)
+	delete(annotations, names.RestoreIDAnnotation) // a hub upgrade adds it, which must not change deployment IDs
 	return map[string]any{
 		"ClusterNamespace":   cluster.Namespace,
 		"ClusterName":        cluster.Name,
 		"ClusterLabels":      dictionary(labels),
-		"ClusterAnnotations": dictionary(cluster.Annotations),
+		"ClusterAnnotations": annotations,
 		"ClusterValues":      values,
 	}
 }

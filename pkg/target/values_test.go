@@ -13,7 +13,7 @@ import (
 func edge() *fleet.Cluster {
 	c := cluster("edge", "env", "prod", "zone", "a", "management.cattle.io/cluster-name", "c-1", "kubectl.kubernetes.io/x", "y",
 		"objectset.rio.cattle.io/hash", "z")
-	c.Annotations = labelled("owner", "team: a")
+	c.Annotations = labelled("owner", "team: a", "fleet.cattle.io/restore-id", "1")
 	c.Spec.TemplateValues = &fleet.GenericMap{Data: map[string]any{"replicas": int64(3), "hosts": []any{"h1", "h2"}}}
 	return c
 }
@@ -46,6 +46,7 @@ func TestValuesAreMadeForTheCluster(t *testing.T) {
 		"no reference in the middle":   {"a: x global.fleet.clusterLabels.zone", "a: x global.fleet.clusterLabels.zone"},
 		"a template":                   {"a: ${ .ClusterLabels.env }", "a: prod"},
 		"names":                        {"a: ${ .ClusterNamespace }/${ .ClusterName }", "a: fleet-default/edge"},
+		"all annotations":              {"a: ${ .ClusterAnnotations | toJson }", "a: {owner: 'team: a'}"},
 		"an annotation":                {"a: ${ .ClusterAnnotations.owner | quote }", "a: 'team: a'"},
 		"values of the cluster":        {"a: ${ .ClusterValues.replicas }\nb: ${ toJson .ClusterValues.hosts }", "a: 3\nb: [h1, h2]"},
 		"a template in a name":         {"${ .ClusterName }: 1", "edge: 1"},
