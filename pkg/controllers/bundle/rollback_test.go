@@ -89,6 +89,19 @@ func (w recordingWorld) commitOn(cluster string) string {
 	return w.deployment(cluster).Labels[fleet.CommitLabel]
 }
 
+func TestVersionThatCannotBeInstalledIsFailed(t *testing.T) {
+	w := newRecordingWorld(t)
+	w.edit(atCommit("invalid"))
+	bd := w.deployment("a")
+	bd.Status.AppliedDeploymentID = bd.Spec.DeploymentID
+	conditions.SetCondition(&bd.Status.Conditions, fleet.BundleDeploymentConditionInstalled, metav1.ConditionFalse, "", "invalid YAML", w.clock.Now())
+	w.deployments.Add(bd)
+	w.edit()
+	assert.Equal(t, "1 Failed 0", w.outcomes())
+	w.edit(atCommit("fix"))
+	assert.Equal(t, "2 Progressing 0, 1 Failed 0", w.outcomes())
+}
+
 func TestRollbackLastsUntilARealChange(t *testing.T) {
 	w := newRecordingWorld(t)
 	w.edit(atCommit("good"))
