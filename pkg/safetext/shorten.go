@@ -8,6 +8,8 @@ import (
 const (
 	// maxAdvice is the longest clause after a cause that Shorten takes for advice.
 	maxAdvice = 200
+	// minCause is how much of a long cause must fit beside an instruction.
+	minCause = 60
 	// maxWord is the longest word that Shorten does not cut. Of a long name, URL or JSON value, a part is better than nothing.
 	maxWord = 24
 )
@@ -38,7 +40,7 @@ func Shorten(message string, limit int) string {
 		}
 		return Shorten(strings.ToValidUTF8(message[:advice], ""), limit-len(end)) + end
 	}
-	if advice := adviceAt(message); advice > head && len(message)-advice > (room-head)/2 && strings.LastIndex(message[:advice], ": ") < tail {
+	if advice := adviceAt(message); advice > head && advice-tail < min(minCause, (room-head)/2) && strings.LastIndex(message[:advice], ": ") < tail {
 		return withoutAdvice(advice)
 	}
 	if cause := strings.LastIndex(message, ": "); cause >= 0 && cause < tail {

@@ -18,6 +18,7 @@ func TestShortenKeepsTheCause(t *testing.T) {
 		"requires a signed tag": "GitRepo shop: spec.verify.mode or a Policy requires a signed tag: set spec.revision to the name of a tag that a trusted key signed",
 		"is not configured":     "the hub's API server URL is not configured; set apiServerURL in the hub's configuration, or in the kubeconfig Secret",
 		"has no files":          "HelmOp shop: " + context + "it has no files: use the URL of the tarball" + strings.Repeat(", or another one", 20) + "; see the guide",
+		"needs approval":        "partition \"production\" needs approval: run `fleet bundle approve fleet-default/shop-apps-web` (Bundle shop-apps-web)",
 		"closed network":        "cloning shop: " + context + "use of closed network connection",
 		"63 characters":         "Service shop: " + context + "name must have at most 63 characters",
 		"no such host":          strings.Repeat("é", 2000) + " no such host",
