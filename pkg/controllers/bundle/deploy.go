@@ -109,6 +109,8 @@ func (h *handler) deliver(in *input) error {
 	if rollingBack, err := h.advanceStages(in); rollingBack || err != nil {
 		return err
 	}
+	key := in.bundle.Namespace + "/" + in.bundle.Name
+	removals := h.state.bundles.get(key).removals
 	verdict, paused := h.guardRemovals(in)
 	out, err := h.rollStages(in)
 	if err != nil {
@@ -116,6 +118,8 @@ func (h *handler) deliver(in *input) error {
 	}
 	h.remember(in)
 	if out.queued {
+		// A confirmed pause ends in the reconcile that prunes, or its removals would count toward the next one.
+		h.state.bundles.update(key, func(s *bundleState) { s.removals = removals })
 		return out.retry
 	}
 	adopting := h.stillAdopting(in.bundle, out)

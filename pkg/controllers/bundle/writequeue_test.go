@@ -45,6 +45,21 @@ func TestLargeRolloutWaitsForItsTurn(t *testing.T) {
 	require.True(t, w.h.writes.admit("other/later"))
 }
 
+func TestConfirmedRemovalsDoNotCountAfterAWait(t *testing.T) {
+	w := busyWorld(t, maxWrites)
+	w.addCluster("old", map[string]string{"env": "dev"})
+	w.editBundle(`spec: {rolloutStrategy: {maxRemoved: 0%}, targets: [{clusterSelector: {matchLabels: {env: dev}}}]}`)
+	w.editBundle(`spec: {targets: [{clusterSelector: {matchLabels: {env: prod}}}]}`)
+	w.confirmRemoval()
+	require.True(t, w.isDeployed("old"))
+
+	w.h.releaseWrites("other/0")
+	w.mustLook()
+
+	require.False(t, w.isDeployed("old"))
+	require.Zero(t, w.h.state.bundles.get(workspace+"/"+app).removals.count)
+}
+
 func TestRolloutTakesShortTurnsWhileOthersWait(t *testing.T) {
 	const maxNew = 50
 	w := busyWorld(t, (minRounds+1)*maxNew)
