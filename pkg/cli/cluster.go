@@ -84,6 +84,8 @@ func listClusters(c *cli.Context) error {
 		if err := c.Set(flagOutput, formTable); err != nil {
 			return err
 		}
+	} else if _, err := form(c); err != nil {
+		return usagef("--%s is %.32q: it must be table, wide, json or yaml", flagOutput, c.String(flagOutput))
 	}
 	return rowLister[clusterRow]{
 		kind: hubview.Clusters, related: []*hubview.Kind{hubview.Registrations, hubview.Heartbeats}, print: table,

@@ -134,6 +134,9 @@ func rollbackNotes(step revision.Step, deployed *fleet.Bundle) (notes []string) 
 			notes = append(notes, "files that differ from the current version: "+strings.Join(changed, ", "))
 		}
 	}
+	if b := step.History.Bundle; b != nil && step.Action == revision.RollBack && revision.Active(b).To > step.To.Revision {
+		notes = append(notes, fmt.Sprintf("it is already rolled back to revision %d, and this goes further back", revision.Active(b).To))
+	}
 	if step.To.Outcome != fleet.RevisionReady {
 		notes = append(notes, "this revision is not known to be good, so soak times and approvals apply to it")
 	}

@@ -53,7 +53,11 @@ func Remove(ctx context.Context, t Target, hubOnly bool) error {
 		if err := op.removeFromHub(ctx); err != nil {
 			return err
 		}
-		op.Logf("The agent and the hub's credential remain in the downstream cluster. To remove them, run `%s`.", op.removeCommand())
+		subject := "The agent"
+		if op.cluster == nil {
+			subject = "`fleet cluster list` shows the names. If this cluster was joined before, the agent"
+		}
+		op.Logf("%s and the hub's credential remain in the downstream cluster. To remove them, run `%s`.", subject, op.removeCommand())
 		return nil
 	}
 	if err := op.checkRemove(ctx); err != nil {
