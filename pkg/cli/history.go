@@ -101,7 +101,7 @@ var outcomeOrder = []fleet.RevisionOutcome{fleet.RevisionReady, fleet.RevisionSu
 func commitRows(t revision.Timeline) []commitRow {
 	rows := make([]commitRow, len(t.Commits))
 	for i, commit := range t.Commits {
-		rows[i].SyncedCommit = commit
+		rows[i].SyncedCommit, rows[i].Outcome = commit, t.Outcome(i)
 	}
 	for _, h := range t.Histories {
 		clusters := map[int]int{}
@@ -137,11 +137,13 @@ func showGitRepoHistory(c *cli.Context, h *hub, repo *fleet.GitRepo) error {
 		return err
 	}
 	// As in `fleet gitrepo explain`, a bundle that the synced commit left unchanged is at that commit too.
-	if row := delivery.GitRepoRowOf(repo); conditions.IsTrue(repo.Status.Conditions, "Ready") && row.RolledBack == "" && len(rows) > 0 && rows[0].Commit == row.Commit {
+	status := &repo.Status
+	ready := conditions.IsTrue(status.Conditions, "Ready") || delivery.IsSynced(repo) && status.GitJobStatus == "Failed" && status.Summary.Ready == status.Summary.DesiredReady
+	if row := delivery.GitRepoRowOf(repo); ready && row.RolledBack == "" && len(rows) > 0 && rows[0].Commit == row.Commit {
 		for i := range rows {
 			rows[i].Clusters = 0
 		}
-		rows[0].Clusters = repo.Status.ReadyClusters
+		rows[0].Clusters = status.ReadyClusters
 	}
 	return present(c, newItems(rows), func(out io.Writer) error {
 		if len(rows) == 0 {

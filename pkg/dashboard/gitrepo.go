@@ -48,7 +48,7 @@ func (m *model) gitRepoPage(workspace, name string, at *url.URL) *gitRepoPage {
 	}
 	for i, synced := range repo.History {
 		c := change{RevisionStatus: fleet.RevisionStatus{Clusters: running[shortCommit(synced.Commit)]}}
-		c.CommitInfo, c.RecordedAt, c.Outcome = synced.CommitInfo, synced.SyncedAt, outcomeOf(synced.Commit, bundles)
+		c.CommitInfo, c.RecordedAt, c.Outcome = synced.CommitInfo, synced.SyncedAt, outcomeOf(synced, bundles)
 		if i > 0 && synced.Commit != "" {
 			c.Actions = []action{m.cli.action("Roll back to this commit", "gitrepo rollback", self, "--to", synced.Commit)}
 		}
@@ -86,11 +86,14 @@ func repoClusters(repo *detail.GitRepo, deployments []deployment) (list []*repoC
 }
 
 // outcomeOf returns the worst outcome of the revisions that a commit created, or nothing if none is recorded.
-func outcomeOf(commit string, bundles []*bundle) (outcome fleet.RevisionOutcome) {
+func outcomeOf(synced fleet.SyncedCommit, bundles []*bundle) (outcome fleet.RevisionOutcome) {
+	if synced.Incomplete {
+		outcome = fleet.RevisionFailed
+	}
 	order := []fleet.RevisionOutcome{"", fleet.RevisionReady, fleet.RevisionSuperseded, fleet.RevisionProgressing, fleet.RevisionFailed, fleet.RevisionRolledBack}
 	for _, b := range bundles {
 		for _, r := range b.Detail.History {
-			if r.Commit == commit && slices.Index(order, r.Outcome) > slices.Index(order, outcome) {
+			if r.Commit == synced.Commit && slices.Index(order, r.Outcome) > slices.Index(order, outcome) {
 				outcome = r.Outcome
 			}
 		}

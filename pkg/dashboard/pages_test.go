@@ -150,6 +150,7 @@ func TestUnchangedBundlesRunTheSyncedCommit(t *testing.T) {
 	for status, want := range map[string]string{"Current": "41d07be6 on 1 cluster 9f3c2ab1 on 1 cluster", "Failed": "41d07be6 on 2 clusters"} {
 		h, repo, b := newTestHub(t), sampleRepo("shop"), shopBundle("shop-api")
 		repo.Status.GitJobStatus, b.Labels[fleet.CommitLabel] = status, good.Commit
+		repo.Status.History[0].Incomplete = status == "Failed"
 		h.put("GitRepo", repo)
 		h.put("Bundle", b)
 		h.put("BundleDeployment", shopDeployment("current", b.Name, good, good))

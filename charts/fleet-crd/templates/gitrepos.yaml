@@ -508,6 +508,10 @@ spec:
                       minItems: 1
                       pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?Z$
                       type: string
+                    incomplete:
+                      description: Whether some of the commit's bundles could not
+                        be built or stored.
+                      type: boolean
                     repo:
                       description: The URL of the repository, without credentials.
                       type: string

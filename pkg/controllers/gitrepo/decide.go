@@ -124,7 +124,7 @@ func (in *input) setRevisions(status *fleet.GitRepoStatus) {
 		status.PollingCommit, status.LastPollingTime = commit, metav1.NewTime(in.now.Truncate(time.Second))
 	}
 	if in.last.stored {
-		status.Commit, status.History = in.last.commit, withCommit(status.History, in.last.info, in.now)
+		status.Commit, status.History = in.last.commit, withCommit(status.History, in.last, in.now)
 	}
 	if in.attempted() {
 		status.UpdateGeneration = in.repo.Spec.ForceSyncGeneration

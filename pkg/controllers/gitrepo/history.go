@@ -12,17 +12,20 @@ import (
 // maxHistory limits status.history, which is part of every status write.
 const maxHistory = 20
 
-// withCommit returns the history after a commit was synced. Syncing the newest commit again can only change its signer.
-func withCommit(history []fleet.SyncedCommit, info fleet.CommitInfo, now time.Time) []fleet.SyncedCommit {
+// withCommit returns the history after a commit was synced. Syncing the newest commit again can only complete it, or change its
+// signer.
+func withCommit(history []fleet.SyncedCommit, sync outcome, now time.Time) []fleet.SyncedCommit {
+	info := sync.info
 	if info.Commit == "" {
 		return history // no sync since the restart
 	}
 	if len(history) == 0 || history[0].Commit != info.Commit {
-		synced := fleet.SyncedCommit{CommitInfo: info, SyncedAt: metav1.NewTime(now.Truncate(time.Second))}
+		synced := fleet.SyncedCommit{CommitInfo: info, SyncedAt: metav1.NewTime(now.Truncate(time.Second)), Incomplete: sync.err != nil}
 		return append([]fleet.SyncedCommit{synced}, history[:min(len(history), maxHistory-1)]...)
 	}
+	history = slices.Clone(history)
+	history[0].Incomplete = history[0].Incomplete && sync.err != nil
 	if info.SignerKey != "" {
-		history = slices.Clone(history)
 		history[0].Signer, history[0].SignerKey = info.Signer, info.SignerKey
 	}
 	return history

@@ -24,20 +24,34 @@ type AppliedCommit struct {
 	Subject string `json:"subject,omitempty"`
 }
 
+// IsSynced reports whether all Bundles of a GitRepo are those of status.commit. A failure that stored nothing, such as an outage
+// of the Git server, does not change that.
+func IsSynced(repo *fleet.GitRepo) bool {
+	status := &repo.Status
+	if status.GitJobStatus == "Failed" {
+		return len(status.History) > 0 && status.History[0].Commit == status.Commit && !status.History[0].Incomplete
+	}
+	return status.GitJobStatus == "" || status.GitJobStatus == "Current"
+}
+
 // AppliedCommits returns the commits that clusters run, most common first. bundleCommits has the commit label of each Bundle. A
-// version that the synced commit left unchanged counts toward that commit.
+// cluster that is up to date runs the synced commit, even if that changed none of its bundles.
 func AppliedCommits(repo *fleet.GitRepo, bundleCommits map[string]string, deployments []*fleet.BundleDeployment) (list []AppliedCommit) {
-	byCommit, synced := map[string][]string{}, repo.Status.GitJobStatus == "" || repo.Status.GitJobStatus == "Current"
-	bundles := map[string][]string{}
+	byCommit, bundles, behind := map[string][]string{}, map[string][]string{}, map[string]bool{}
 	for _, bd := range deployments {
-		label, owned := bundleCommits[bd.Name]
+		if label, owned := bundleCommits[bd.Name]; owned && !isUpToDate(bd, label) {
+			behind[bd.Namespace] = true
+		}
+	}
+	for _, bd := range deployments {
+		_, owned := bundleCommits[bd.Name]
 		var commit string
 		switch running := bdstatus.Running(bd); {
 		case !owned:
 			continue
 		case running == nil:
 			commit = "none"
-		case synced && running.DeploymentID == bd.Spec.DeploymentID && running.DeploymentID == bd.Spec.StagedDeploymentID && bd.Labels[fleet.CommitLabel] == label:
+		case IsSynced(repo) && !behind[bd.Namespace]:
 			commit = repo.Status.Commit
 		default:
 			commit = cmp.Or(running.Commit, "unknown")
@@ -58,6 +72,12 @@ func AppliedCommits(repo *fleet.GitRepo, bundleCommits map[string]string, deploy
 	}
 	slices.SortStableFunc(list, func(a, b AppliedCommit) int { return b.BundleDeployments - a.BundleDeployments })
 	return list
+}
+
+func isUpToDate(bd *fleet.BundleDeployment, bundleCommit string) bool {
+	running := bdstatus.Running(bd)
+	return running != nil && running.DeploymentID == bd.Spec.DeploymentID && running.DeploymentID == bd.Spec.StagedDeploymentID &&
+		bd.Labels[fleet.CommitLabel] == bundleCommit
 }
 
 // isUnapplied reports whether a source's status shows a cluster that does not run its current version.

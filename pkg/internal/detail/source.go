@@ -23,7 +23,7 @@ func GitRepoOf(repo *fleet.GitRepo) GitRepo {
 	status := &repo.Status
 	return GitRepo{
 		GitRepoRow: delivery.GitRepoRowOf(repo), Ref: cmp.Or(repo.Spec.Revision, status.DefaultBranch, repo.Spec.Branch),
-		RemoteCommit: status.PollingCommit, History: status.History, Synced: status.Commit != "" && cmp.Or(status.GitJobStatus, "Current") == "Current",
+		RemoteCommit: status.PollingCommit, History: status.History, Synced: status.Commit != "" && delivery.IsSynced(repo),
 	}
 }
 

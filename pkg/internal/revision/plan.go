@@ -235,6 +235,21 @@ func noteAdded(steps []Step) {
 	}
 }
 
+// Outcome returns the outcome of a commit that its revisions do not show, if any.
+func (t Timeline) Outcome(at int) fleet.RevisionOutcome {
+	for _, h := range t.Histories {
+		if h.rollback.Recreated && len(h.Revisions) > 0 {
+			if deletion, _ := DeletionOf(h.Revisions[0]); deletion.Commit == t.Commits[at].Commit {
+				return fleet.RevisionRolledBack
+			}
+		}
+	}
+	if t.Commits[at].Incomplete {
+		return fleet.RevisionFailed
+	}
+	return ""
+}
+
 func (t Timeline) prunedAfter(h History, at int) bool {
 	deletion, _ := DeletionOf(h.Revisions[0])
 	if i := t.index(deletion.Commit); i >= 0 {
@@ -244,13 +259,16 @@ func (t Timeline) prunedAfter(h History, at int) bool {
 }
 
 // LastGood returns the index of the newest commit before the newest one that differs from what is deployed, and from which every
-// change leads back to a good revision. It never returns one that a rollback would change nothing for.
+// change leads back to a good revision. It never returns one that a rollback would change nothing for, or whose sync failed.
 func (t Timeline) LastGood() (int, error) {
 	first := 1
 	if t.unsynced != "" && t.index(t.unsynced) != 0 {
 		first = 0
 	}
 	for at := first; at < len(t.Commits); at++ {
+		if t.Commits[at].Incomplete {
+			continue
+		}
 		steps, err := t.To(at)
 		if err != nil {
 			return 0, err

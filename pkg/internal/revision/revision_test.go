@@ -243,6 +243,27 @@ func TestLastGoodAfterAFailedSync(t *testing.T) {
 	}
 }
 
+func TestIncompleteCommitIsNotGood(t *testing.T) {
+	repo := parse[fleet.GitRepo](t, "status: {commit: c, history: [{commit: c}, {commit: b, incomplete: true}, {commit: a}]}")
+	timeline := NewTimeline(repo, []History{historyOf("db", "2 b Ready", "1 a Ready"), historyOf("web", "2 c Failed", "1 a Ready")})
+
+	at, err := timeline.LastGood()
+
+	require.NoError(t, err)
+	assert.Equal(t, "a", timeline.Commits[at].Commit)
+	assert.Equal(t, fleet.RevisionFailed, timeline.Outcome(1))
+	assert.Empty(t, timeline.Outcome(at))
+}
+
+func TestCommitThatPrunedARecreatedBundleIsRolledBack(t *testing.T) {
+	repo := parse[fleet.GitRepo](t, "status: {commit: b, history: [{commit: b}, {commit: a}]}")
+	pruned := historyOf("old b", "1 a Ready")
+	recreated := NewHistory("old", Placeholder(pruned.Revisions[0], &fleet.BundleSpec{}, repo, Deletion{}), pruned.Revisions)
+
+	assert.Empty(t, NewTimeline(repo, []History{pruned}).Outcome(0))
+	assert.Equal(t, fleet.RevisionRolledBack, NewTimeline(repo, []History{recreated}).Outcome(0))
+}
+
 func TestRenamedBundleIsNoted(t *testing.T) {
 	repo := parse[fleet.GitRepo](t, "status: {commit: b, history: [{commit: b}, {commit: a}]}")
 	steps, err := NewTimeline(repo, []History{historyOf("old b", "1 a Ready"), historyOf("new", "1 b Failed")}).To(1)

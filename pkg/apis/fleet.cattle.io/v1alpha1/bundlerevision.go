@@ -103,4 +103,6 @@ type SyncedCommit struct {
 	// When the commit was synced.
 	// +nullable
 	SyncedAt metav1.Time `json:"syncedAt,omitempty"`
+	// Whether some of the commit's bundles could not be built or stored.
+	Incomplete bool `json:"incomplete,omitempty"`
 }
