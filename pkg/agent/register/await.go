@@ -110,6 +110,9 @@ func (w *wait) look(ctx context.Context) error {
 // somebody may be about to approve this one. What the hub will never grant is ended instead.
 func (w *wait) tell(req *fleet.ClusterRegistration) error {
 	granted := conditions.GetCondition(req.Status.Conditions, fleet.RegistrationConditionGranted)
+	if w.held {
+		w.since = w.clock.Now() // the timeout starts at the approval, which may come days after the request
+	}
 	w.held = granted != nil && granted.Status == corev1.ConditionFalse
 	if w.rejected = w.held && isRejection(granted.Reason) && !registration.IsFinal(granted.Reason); !w.rejected {
 		w.rejectedSince = time.Time{}

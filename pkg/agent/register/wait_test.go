@@ -35,6 +35,25 @@ func TestARequestThatWaitsForApprovalIsKept(t *testing.T) {
 	assert.Len(t, h.Requests(), 1)
 }
 
+func TestTimeoutStartsAtTheApproval(t *testing.T) {
+	h := newHub(t, hubtest.Options{Hold: "ApprovalRequired"})
+	w := newWorld(t)
+	w.putBootstrap(h.Bootstrap())
+	pace := brisk
+	pace.Patience = 400 * time.Millisecond
+	w.start(pace)
+	w.eventually("the agent waits for approval", func() bool { return w.events.count(EventRegistrationWaiting) == 1 })
+	held := time.Now()
+	w.eventually("the timeout has passed", func() bool { return time.Since(held) > pace.Patience })
+
+	request, approved := h.Requests()[0], time.Now()
+	request.Status.Conditions, request.Status.Granted = nil, true // the credential never follows
+	h.Put(hubtest.Registrations, &request)
+
+	w.eventually("the agent creates another request", func() bool { return len(h.Requests()) > 1 })
+	assert.GreaterOrEqual(t, time.Since(approved), pace.Patience)
+}
+
 func TestARequestThatNobodyAnswersIsFollowedByAnother(t *testing.T) {
 	h := newHub(t, hubtest.Options{Mute: true})
 	w := newWorld(t)
