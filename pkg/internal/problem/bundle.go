@@ -106,7 +106,7 @@ func (l Lookup) inspect(d *Delivery, b *fleet.Bundle, now time.Time) Problem {
 		}
 		p := deploymentProblem(bd, b, now)
 		if Offline(cluster) {
-			d.Unconfirmed = d.Unconfirmed || p.Reason != "" && !p.Inherited && bd.Spec.DeploymentID == bd.Spec.StagedDeploymentID
+			d.Unconfirmed = d.Unconfirmed || p.Reason != "" && !p.Inherited && hasNewest(bd, b)
 			if d.Clusters[key] = Disconnected; state != fleet.Ready {
 				tolerated++
 			}
@@ -115,7 +115,7 @@ func (l Lookup) inspect(d *Delivery, b *fleet.Bundle, now time.Time) Problem {
 		d.Clusters[key] = Progressing
 		switch {
 		case p.Reason != "":
-			newest := bd.Spec.DeploymentID == bd.Spec.StagedDeploymentID && (!p.Inherited || !bd.Spec.OffSchedule && !bd.Spec.Paused)
+			newest := hasNewest(bd, b) && (!p.Inherited || !bd.Spec.OffSchedule && !bd.Spec.Paused)
 			if newest {
 				d.Clusters[key] = Failed
 			}
@@ -141,6 +141,14 @@ func (l Lookup) inspect(d *Delivery, b *fleet.Bundle, now time.Time) Problem {
 		example.Inherited, d.Outdated = inherited, outdated
 	}
 	return example
+}
+
+// hasNewest reports whether a cluster was given the Bundle's newest version. In a partition that the rollout has not reached,
+// nothing is staged yet, and only the commit label shows that.
+func hasNewest(bd *fleet.BundleDeployment, b *fleet.Bundle) bool {
+	commit := bd.Labels[fleet.CommitLabel]
+	sameCommit := commit == "" || commit == b.Labels[fleet.CommitLabel] || conditions.IsTrue(b.Status.Conditions, fleet.ConditionRolledBack)
+	return sameCommit && bd.Spec.DeploymentID == bd.Spec.StagedDeploymentID
 }
 
 // deploymentProblem allows for Deployed=False naming no version: it stays until the agent has tried the next one.
