@@ -134,3 +134,23 @@ func TestSourcesAndClusters(t *testing.T) {
 		assert.Equal(t, want, words(Cluster(parse[fleet.Cluster](t, cluster))), cluster)
 	}
 }
+
+func TestFixIsNotBlamedForALaterPartition(t *testing.T) {
+	b := parse[fleet.Bundle](t, `status: {conditions: [{type: Ready, status: "False"}]}`)
+	bd := parse[fleet.BundleDeployment](t, `spec: {deploymentID: a, stagedDeploymentID: a}`,
+		`status: {appliedDeploymentID: a, conditions: [{type: Installed, status: "False"}]}`)
+	cluster := parse[fleet.Cluster](t, `status: {agent: {lastSeen: "2026-01-01T00:00:00Z"}}`)
+	lookup := Lookup{
+		Deployments: func(*fleet.Bundle) []*fleet.BundleDeployment { return []*fleet.BundleDeployment{bd} },
+		Cluster:     func(types.NamespacedName) *fleet.Cluster { return cluster },
+	}
+	for commit, earlier := range map[string]bool{"bad": false, "fix": true} {
+		b.Labels, bd.Labels = map[string]string{fleet.CommitLabel: commit}, map[string]string{fleet.CommitLabel: "bad"}
+
+		d := lookup.Bundle(b, noon)
+
+		require.Len(t, d.Problems, 1)
+		assert.Equal(t, earlier, d.Problems[0].Inherited, commit)
+		assert.Equal(t, earlier, d.Outdated, commit)
+	}
+}
