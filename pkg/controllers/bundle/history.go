@@ -12,9 +12,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
-	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/internal/bdstatus"
 	"github.com/rancher/fleet/pkg/internal/commitinfo"
+	"github.com/rancher/fleet/pkg/internal/problem"
 	"github.com/rancher/fleet/pkg/internal/revision"
 	"github.com/rancher/fleet/pkg/shard"
 	"github.com/rancher/fleet/pkg/summary"
@@ -218,7 +218,7 @@ func progressOf(in *input) revision.Progress {
 			return
 		}
 		state, running := summary.State(bd), runningID(bd)
-		p.Failed = p.Failed || online && bd.Spec.DeploymentID == wanted && (state == fleet.ErrApplied || failedToInstall(bd))
+		p.Failed = p.Failed || online && bd.Spec.DeploymentID == wanted && problem.DeployFailure(bd) != nil
 		number := in.revision
 		if running != wanted || running == "" {
 			number = revision.Of(bd, running, hist.revisions)
@@ -244,12 +244,6 @@ func progressOf(in *input) revision.Progress {
 		}
 	}
 	return p
-}
-
-// failedToInstall reports an error that the agent does not retry, such as invalid YAML. Its state is NotReady.
-func failedToInstall(bd *fleet.BundleDeployment) bool {
-	installed := conditions.GetCondition(bd.Status.Conditions, fleet.BundleDeploymentConditionInstalled)
-	return installed != nil && installed.Status == corev1.ConditionFalse && summary.State(bd) == fleet.NotReady
 }
 
 func runningID(bd *fleet.BundleDeployment) string {
