@@ -37,6 +37,9 @@ type Run struct {
 type Timing struct {
 	Seconds       float64 `json:"seconds"`
 	CoresOfOthers float64 `json:"coresOfOthers"`
+	// Use is by process, and Requests are those to the hub for each cluster.
+	Use      map[string]bench.Usage `json:"use,omitempty"`
+	Requests []bench.Line           `json:"requests,omitempty"`
 }
 
 // Print writes the run in one line.
@@ -120,6 +123,7 @@ func (m measurement) importAll(ctx context.Context, prefix string, n, total int)
 	if err := m.record.AwaitStillness(ctx, bench.Stillness); err != nil {
 		return Timing{}, err
 	}
+	known := len(m.record.Entries)
 	before, err := m.hub.Look()
 	if err != nil {
 		return Timing{}, err
@@ -134,8 +138,15 @@ func (m measurement) importAll(ctx context.Context, prefix string, n, total int)
 	if err != nil {
 		return Timing{}, err
 	}
+	if _, err := m.record.Read(); err != nil {
+		return Timing{}, err
+	}
+	requests := bench.RequestsOf(m.record.Entries[known:])
 	_, others := after.CoresSince(before)
-	return Timing{Seconds: after.At.Sub(before.At).Seconds(), CoresOfOthers: others}, nil
+	return Timing{
+		Seconds: after.At.Sub(before.At).Seconds(), CoresOfOthers: others,
+		Use: after.UsedSince(before), Requests: requests.Lines(requests.All, n),
+	}, nil
 }
 
 // prepare creates what exists before a cluster's control plane answers.
