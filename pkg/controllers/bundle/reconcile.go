@@ -19,10 +19,6 @@ import (
 // maxRounds limits the rounds of one reconcile. After that the status is written, and other Bundles get the worker.
 const maxRounds = 10
 
-// minRounds applies while Bundles wait in the writeQueue. With short turns, they reach each cluster at about the same time, so
-// its status is written less often.
-const minRounds = 2
-
 // outcome is what came of the rounds of one reconcile.
 type outcome struct {
 	// plan is the last one, which was made after the last writes.
@@ -136,7 +132,7 @@ func (h *handler) runRounds(s *bundleplan.Snapshot, out *outcome) (err error) {
 		s.Update(written.Results)
 		out.created, out.retry = out.created+written.Created, errors.Join(out.retry, written.Retry)
 		out.more, out.stale = out.plan.Rollout.More && written.Created > 0, written.Stale
-		last = !out.more || out.stale || round >= maxRounds || round >= minRounds && h.writes.hasWaiting()
+		last = !out.more || out.stale || round >= maxRounds
 	}
 }
 

@@ -30,12 +30,6 @@ func (q *writeQueue) admit(bundle string) bool {
 	return slices.Index(q.bundles, bundle) < maxLargeRollouts
 }
 
-func (q *writeQueue) hasWaiting() bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return len(q.bundles) > maxLargeRollouts
-}
-
 // release removes a Bundle if it was admitted, and returns the one that is admitted in its place, if any.
 func (q *writeQueue) release(bundle string) (next string, ok bool) {
 	q.mu.Lock()

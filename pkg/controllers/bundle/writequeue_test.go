@@ -69,16 +69,16 @@ func TestConfirmedRemovalsDoNotCountAfterAWait(t *testing.T) {
 	require.Zero(t, w.h.state.Get(workspace+"/"+app).memory.Removals)
 }
 
-func TestRolloutTakesShortTurnsWhileOthersWait(t *testing.T) {
+func TestLargeRolloutPassesItsTurnOnAfterMaxRounds(t *testing.T) {
 	const maxNew = 50
-	w := busyWorld(t, (minRounds+1)*maxNew)
+	w := busyWorld(t, (maxRounds+1)*maxNew)
 	w.h.releaseWrites("other/0")
 	require.True(t, w.h.writes.admit(workspace+"/"+app))
 	require.False(t, w.h.writes.admit("other/later"))
 
 	w.mustLook()
 
-	require.Equal(t, minRounds*maxNew, w.status().NewlyCreated)
+	require.Equal(t, maxRounds*maxNew, w.status().NewlyCreated)
 	require.True(t, w.h.writes.admit("other/later"))
 	require.True(t, w.woken())
 }
