@@ -5,22 +5,35 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/rancher/fleet/e2e/proc"
 	"github.com/rancher/fleet/e2e/shim"
 	"github.com/rancher/fleet/e2e/stage"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 )
+
+// byManagerWithLongLease is an import whose agent keeps its leadership while a test suspends it. With the suite's renew
+// deadline, an agent that is suspended during a renewal exits when it resumes.
+type byManagerWithLongLease struct{ byManager }
+
+func (byManagerWithLongLease) agent(b *bed, p place) func(context.Context) (*proc.Process, error) {
+	longLease := stage.Election(4*patience, 3*patience, time.Second)
+	return func(ctx context.Context) (*proc.Process, error) {
+		return b.StartAgent(ctx, b.edge, p.agents, "agent-of-"+p.cluster, longLease...)
+	}
+}
 
 // R17, R02: the hub begins to import a silent cluster anew, and the agent beats again before the import is done. What the
 // agent was given before is dead by then; it is given another all the same.
 func TestAnImportThatLostItsReasonHalfWayLeavesABootstrapThatLives(t *testing.T) {
 	b := shared(t)
 	p := b.ownWorkspace(t)
-	agent := b.join(t, byManager{}, p)
+	agent := b.join(t, byManagerWithLongLease{}, p)
 	first := b.request(t, p)
 
 	// The agent sleeps while it is given something new to register with.
