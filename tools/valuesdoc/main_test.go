@@ -10,6 +10,7 @@ import (
 const schemaText = `{"properties": {
   "image": {"type": "object", "properties": {"pull": {"enum": ["Always", "Never"]}}},
   "workers": {"type": "object", "additionalProperties": {"$ref": "#/definitions/count"}},
+  "prefix": {"enum": [true, false, "true", "false", null]},
   "most": {"anyOf": [{"type": "integer"}, {"type": "string"}]}},
   "definitions": {"count": {"type": "integer"}}}`
 
@@ -30,6 +31,9 @@ workers:
   # Void yet.
   a: 1
   b: 2
+
+# A flag.
+prefix: true
 
 most: 10%
 `
@@ -63,6 +67,7 @@ func TestEachValueHasItsCommentTypeAndDefault(t *testing.T) {
 		"| `other` | string | `a\\|b` | see `one` |",
 		"| `workers.a` | number | `1` | Void yet. |",
 		"| `workers.b` | number | `2` | see `workers` |",
+		"| `prefix` | `true` or `false` | `true` | A flag. |",
 		"| `most` | number or string | `10%` | At most. |",
 	} {
 		if !strings.Contains(page, line+"\n") {

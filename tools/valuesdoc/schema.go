@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -89,7 +90,10 @@ func (s *schema) word(at schema) string {
 	}
 	var words []string
 	for _, choice := range resolved.Enum {
-		words = append(words, fmt.Sprintf("`%v`", choice))
+		// A boolean and its quoted form are written alike.
+		if word := fmt.Sprintf("`%v`", choice); choice != nil && !slices.Contains(words, word) {
+			words = append(words, word)
+		}
 	}
 	for _, choice := range resolved.AnyOf {
 		words = append(words, s.word(choice))
