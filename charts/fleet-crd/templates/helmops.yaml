@@ -675,8 +675,8 @@ spec:
                     x-kubernetes-int-or-string: true
                   onFailure:
                     description: |-
-                      What happens to a version that exceeds maxFailures: Pause stops its rollout, and Rollback returns all clusters to the
-                      last good version. Defaults to Pause if progressDeadline or maxFailures is set.
+                      What happens to a version that exceeds maxFailures: Pause stops its rollout, and Rollback returns each cluster that has
+                      the version to its previous one. Defaults to Pause if progressDeadline or maxFailures is set.
                     enum:
                     - Pause
                     - Rollback

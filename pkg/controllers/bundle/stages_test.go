@@ -126,7 +126,7 @@ func TestFirstVersionPausesInsteadOfRollingBack(t *testing.T) {
 	assert.Empty(t, w.deployment("main").Spec.DeploymentID)
 }
 
-func TestNewClusterBehindAStageGetsTheGoodVersion(t *testing.T) {
+func TestNewClusterBehindAStageGetsTheAdmittedVersion(t *testing.T) {
 	w := newStagedWorld(t)
 	w.configMaps.Add(&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: workspace, Name: "settings"}, Data: map[string]string{"a": "b"}})
 	w.editBundle("spec: {downstreamResources: [{kind: ConfigMap, name: settings}]}")

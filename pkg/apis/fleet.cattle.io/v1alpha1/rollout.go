@@ -40,8 +40,8 @@ type RolloutStrategy struct {
 	ProgressDeadline *metav1.Duration `json:"progressDeadline,omitempty"`
 	// How many clusters may fail before onFailure applies: a number, or a percentage of the targets, rounded down. Defaults to 0.
 	MaxFailures *intstr.IntOrString `json:"maxFailures,omitempty"`
-	// What happens to a version that exceeds maxFailures: Pause stops its rollout, and Rollback returns all clusters to the
-	// last good version. Defaults to Pause if progressDeadline or maxFailures is set.
+	// What happens to a version that exceeds maxFailures: Pause stops its rollout, and Rollback returns each cluster that has
+	// the version to its previous one. Defaults to Pause if progressDeadline or maxFailures is set.
 	// +kubebuilder:validation:Enum=Pause;Rollback
 	OnFailure FailureAction `json:"onFailure,omitempty"`
 }
@@ -103,7 +103,7 @@ type FailureAction string
 const (
 	// OnFailurePause stops the rollout.
 	OnFailurePause FailureAction = "Pause"
-	// OnFailureRollback returns all clusters to the last good version.
+	// OnFailureRollback returns each cluster that has the failed version to its previous one.
 	OnFailureRollback FailureAction = "Rollback"
 )
 
