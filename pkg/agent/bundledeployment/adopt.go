@@ -19,6 +19,7 @@ import (
 	"github.com/rancher/fleet/pkg/helmdeployer/history"
 	"github.com/rancher/fleet/pkg/internal/bdstatus"
 	"github.com/rancher/fleet/pkg/internal/handoff"
+	"github.com/rancher/fleet/pkg/internal/revision"
 	"github.com/rancher/fleet/pkg/safetext"
 )
 
@@ -65,6 +66,11 @@ func (b bundle) wanted(origin string) record.Wanted {
 		Promised: b.promised || last.Promised && last.UID == b.bd.UID,
 		Origin:   origin, Workspace: b.session.Workspace, Cluster: b.session.Cluster,
 		Held: last.Held, Attempted: last.Attempted, Suspended: suspension(b.bd) != "", CorrectDrift: last.CorrectDrift,
+		Revision: last.Revision,
+	}
+	// A record of an earlier release has no revision, and is not rewritten only to add it.
+	if last.UID != wanted.UID || last.DeploymentID != wanted.DeploymentID {
+		wanted.Revision = revision.Of(b.bd, wanted.DeploymentID, nil)
 	}
 	if !last.Held {
 		wanted.CorrectDrift = ptr.Deref(b.bd.Spec.CorrectDrift, fleet.CorrectDrift{})
@@ -223,9 +229,16 @@ func looksRestored(last, now record.Wanted, running record.Running, status fleet
 	case last.Source.BundleUID == "" || now.Source.BundleUID == "":
 		return differ(last.Origin, now.Origin)
 	case last.Source.BundleUID == now.Source.BundleUID:
-		return now.Source.Generation < last.Source.Generation
+		return now.Source.Generation < last.Source.Generation || !sameObject && isEarlierInRollout(now, last)
 	}
 	return !sameObject || !last.SourceRestored
+}
+
+// isEarlierInRollout reports whether the hub wanted a before b for the same state of the Bundle. A cluster behind a gate gets an
+// earlier revision and later the current one, and both have the Bundle's current generation.
+func isEarlierInRollout(a, b record.Wanted) bool {
+	sameBundleState := a.Source.Generation == b.Source.Generation && a.Source.Rollbacks == b.Source.Rollbacks
+	return sameBundleState && a.Revision > 0 && a.Revision < b.Revision
 }
 
 // adopt updates the record, and assigns a release of another hub to this one without a new revision.

@@ -138,6 +138,17 @@ func TestLooksRestored(t *testing.T) {
 		"a second restore": {
 			last: func(w *wanted) { w.SourceRestored = true }, now: func(w *wanted) { recreated(w); w.Source.BundleUID = "new" }, want: true,
 		},
+		"a backup from before the cluster passed a gate": {
+			last: func(w *wanted) { w.Revision = 2 }, now: func(w *wanted) { recreated(w); w.Source.Generation, w.Revision = 5, 1 }, want: true,
+		},
+		"a withdrawn version": {last: func(w *wanted) { w.Revision = 2 }, now: func(w *wanted) { w.Source.Generation, w.Revision = 5, 1 }},
+		"a Cluster that was recreated with other labels": {
+			last: func(w *wanted) { w.Revision = 2 }, now: func(w *wanted) { recreated(w); w.Source.Generation, w.Revision = 5, 2 },
+		},
+		"a Cluster that was recreated after a rollback": {
+			last: func(w *wanted) { w.Revision = 2 },
+			now:  func(w *wanted) { recreated(w); w.Source.Generation, w.Source.Rollbacks, w.Revision = 5, 1, 1 },
+		},
 		"a recreated Cluster":         {now: recreated},
 		"another hub without sources": {now: func(w *wanted) { recreated(w); w.Source = handoff.Source{} }, want: true},
 		"a move":                      {last: func(w *wanted) { w.Held = true }, now: func(w *wanted) { recreated(w); w.Workspace = "other" }},

@@ -214,6 +214,12 @@ func TestRolloutModelRegressions(t *testing.T) {
 		"a folder moves again during a handover": {
 			scenario{approval: true}, []event{{"rename", "", 68}, {"wait", "", 75}, {"move", "", 25}},
 		},
+		"a restore from before a newcomer passed its gate": {
+			scenario{approval: true, twoClusters: true}, []event{
+				{"good commit", "", 61}, {"target", "prod", 2}, {"settle", "", 71}, {"heal", "", 20}, {"approve", "", 45}, {"back up", "", 81},
+				{"wait", "", 68}, {"restore objects", "", 47},
+			},
+		},
 		"a rollback to a version that was never good withdraws the rejected one": {
 			scenario{}, []event{
 				{"bad commit", "", 88}, {"good commit", "", 20}, {"good commit", "", 8}, {"schedule", "prod2", 67}, {"wait", "", 47}, {"rollback to", "", 81},
