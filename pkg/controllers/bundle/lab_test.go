@@ -325,6 +325,7 @@ func (l *lab) restore(b backup) {
 	recreate := func(obj metav1.Object) {
 		obj.SetUID(types.UID(fmt.Sprintf("restored-%d-%s-%s", l.restores, obj.GetNamespace(), obj.GetName())))
 		obj.SetGeneration(1)
+		obj.SetCreationTimestamp(metav1.NewTime(l.clock.Now()))
 	}
 	for _, a := range l.agents {
 		l.addCluster(a.cluster, nil)

@@ -211,6 +211,11 @@ func TestRolloutModelRegressions(t *testing.T) {
 		"the ClusterGroup is missing before a rename": {
 			scenario{twoClusters: true}, []event{{"group", "", 0}, {"rename", "", 0}, {"wait", "", 60}},
 		},
+		"the ClusterGroup is missing during a handover and a restore": {
+			scenario{twoClusters: true}, []event{
+				{"group", "", 18}, {"move", "", 53}, {"good commit", "", 60}, {"back up", "", 73}, {"restore objects", "", 56}, {"settle", "", 91},
+			},
+		},
 		"a folder moves again during a handover": {
 			scenario{approval: true}, []event{{"rename", "", 68}, {"wait", "", 75}, {"move", "", 25}},
 		},

@@ -389,6 +389,15 @@ func TestTargetedClusterHasABundleDeployment(t *testing.T) {
 			l.expect("v1 v1")
 			assert.Contains(l.t, l.readyMessage(), "ClusterGroupMissing")
 		},
+		"a restore does not end the wait for a ClusterGroup that is yet to be created": func(l *lab) {
+			l.define(app, "v1", "targets: [{clusterGroup: all}]")
+			l.wait(time.Minute)
+			l.restore(l.backUp())
+			l.wait(time.Minute)
+			l.expect("v1 v1")
+			l.wait(bundleplan.MissingGroupDelay)
+			l.expect("none none")
+		},
 		"a ClusterGroup that never existed delays no removal after a restart": func(l *lab) {
 			l.define(app, "v1", "targets: [{clusterGroup: misspelled}, {clusterSelector: {matchExpressions: [{key: env, operator: Exists}]}}]")
 			l.wait(bundleplan.MissingGroupDelay)

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/internal/handoff"
 )
 
 // MissingGroupDelay is how long a targeted ClusterGroup must be missing before its clusters lose the bundle. Tools recreate
@@ -73,11 +74,11 @@ func (p *planner) trackGroups() {
 }
 
 // groupDoubt explains why a cluster that may belong to a missing group keeps what it has, or returns an empty string. A removal
-// also waits for a group that was never seen, if the BundleDeployment is older than its absence.
+// also waits for a group that was never seen, unless the cluster got the bundle without that group.
 func (p *planner) groupDoubt(cluster *fleet.Cluster, bd *fleet.BundleDeployment, removal bool) string {
 	for _, g := range p.missingGroups {
 		member := g.last != nil && selects(g.last.Spec.Selector, cluster.Labels)
-		possibleMember := g.last == nil && removal && bd.CreationTimestamp.Time.Before(g.missingSince.Truncate(time.Second))
+		possibleMember := g.last == nil && removal && !p.createdSince(bd, g.missingSince)
 		if g.key.Namespace != cluster.Namespace || !member && !possibleMember {
 			continue
 		}
@@ -88,6 +89,13 @@ func (p *planner) groupDoubt(cluster *fleet.Cluster, bd *fleet.BundleDeployment,
 		return p.groupWait
 	}
 	return ""
+}
+
+// createdSince reports whether this Bundle has created a BundleDeployment since a time. The creation time alone does not tell,
+// because a restore resets it. A restored BundleDeployment names another Bundle UID, as does that of a predecessor.
+func (p *planner) createdSince(bd *fleet.BundleDeployment, since time.Time) bool {
+	source, _ := handoff.SourceOf(bd)
+	return source.BundleUID == p.History.Bundle.UID && !bd.CreationTimestamp.Time.Before(since.Truncate(time.Second))
 }
 
 // isTargeted reports whether a group affects which clusters get the bundle, or their options.
