@@ -229,16 +229,16 @@ func looksRestored(last, now record.Wanted, running record.Running, status fleet
 	case last.Source.BundleUID == "" || now.Source.BundleUID == "":
 		return differ(last.Origin, now.Origin)
 	case last.Source.BundleUID == now.Source.BundleUID:
-		return now.Source.Generation < last.Source.Generation || !sameObject && isEarlierInRollout(now, last)
+		return now.Source.Generation < last.Source.Generation || now.Source.Rollbacks < last.Source.Rollbacks ||
+			!sameObject && goesBackWithoutRollback(last, now)
 	}
 	return !sameObject || !last.SourceRestored
 }
 
-// isEarlierInRollout reports whether the hub wanted a before b for the same state of the Bundle. A cluster behind a gate gets an
-// earlier revision and later the current one, and both have the Bundle's current generation.
-func isEarlierInRollout(a, b record.Wanted) bool {
-	sameBundleState := a.Source.Generation == b.Source.Generation && a.Source.Rollbacks == b.Source.Rollbacks
-	return sameBundleState && a.Revision > 0 && a.Revision < b.Revision
+// goesBackWithoutRollback reports whether the hub wants an earlier revision than before. The generation does not show that, because
+// a cluster behind a gate gets an earlier revision with the Bundle's current generation.
+func goesBackWithoutRollback(last, now record.Wanted) bool {
+	return now.Source.Rollbacks == last.Source.Rollbacks && now.Revision > 0 && now.Revision < last.Revision
 }
 
 // adopt updates the record, and assigns a release of another hub to this one without a new revision.

@@ -102,7 +102,14 @@ func (r *Reconciler) observeDependencies(b bundle) (string, error) {
 		return "", err
 	}
 	r.dependents.set(b.name, needs)
-	return unmet(b.bd, b.session.all())
+	others := b.session.all()
+	for i, other := range others {
+		// A restored status may report a version that the cluster no longer runs.
+		if isInstalled(other.Status) && r.records.Get(other.Name).Running.DeploymentID != other.Status.AppliedDeploymentID {
+			others[i] = &fleet.BundleDeployment{ObjectMeta: other.ObjectMeta, Spec: other.Spec}
+		}
+	}
+	return unmet(b.bd, others)
 }
 
 // enqueueDependents requeues the bundles that wait for a BundleDeployment.

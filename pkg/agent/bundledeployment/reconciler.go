@@ -314,6 +314,9 @@ func (r *Reconciler) finish(ctx context.Context, b bundle, err error) error {
 	if before.Removal != b.record.Removal {
 		r.LeftoversChanged()
 	}
+	if b.bd != nil && before.Running.DeploymentID != b.record.Running.DeploymentID {
+		r.enqueueDependents(b.bd)
+	}
 	if b.state.failures++; err == nil {
 		b.state.failures = 0
 	}

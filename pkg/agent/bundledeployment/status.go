@@ -22,6 +22,10 @@ const maxWarnings = 20
 // nextStatus returns the status after an action. It is a pure function.
 func nextStatus(o observation, d decision, res result) fleet.BundleDeploymentStatus {
 	status := o.status.DeepCopy()
+	// A status patch finds its object by name, so a report about a deleted BundleDeployment can reach the one that replaced it.
+	if status.Ready && status.AppliedDeploymentID == "" {
+		setUnchecked(status, o.now)
+	}
 	switch {
 	case o.bd == nil:
 		return *status

@@ -159,19 +159,20 @@ func (h *handler) onChange(key string, bundle *fleet.Bundle) (*fleet.Bundle, err
 
 // leave uninstalls a deleted Bundle, except where it has to wait for a successor or a dependent.
 func (h *handler) leave(bundle *fleet.Bundle) error {
-	succession, err := h.observe.Succession(bundle)
-	if err != nil {
-		return err
-	}
 	existing, err := h.DeploymentsOf(bundle.Namespace, bundle.Name)
 	if err != nil {
 		return err
 	}
-	dependents, err := h.observe.Dependents(bundle, slices.DeleteFunc(existing, h.IsLeaving))
+	observed := slices.DeleteFunc(existing, h.IsLeaving)
+	succession, err := h.observe.Succession(bundle, observed)
 	if err != nil {
 		return err
 	}
-	return h.write.Leave(bundle, bundleplan.PlanHandover(succession, h.Clock.Now()), dependents)
+	dependents, err := h.observe.Dependents(bundle, observed)
+	if err != nil {
+		return err
+	}
+	return h.write.Leave(bundle, observed, bundleplan.PlanHandover(succession, h.Clock.Now()), dependents)
 }
 
 // forget frees what is remembered about a Bundle that is gone, or that another shard owns.

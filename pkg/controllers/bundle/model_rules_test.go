@@ -344,7 +344,9 @@ func (m *model) checkRelease(c *modelCluster, b *fleet.Bundle, before *fleet.Bun
 	if to == head.version {
 		head.suspectSince[c.index] = cmp.Or(head.suspectSince[c.index], time.Now())
 		forEarlierRollout := from == "" && l.isRevert()
-		m.require(l.rollbackTo == 0 || l.isRevert(), "rule 3: %s, which is rejected", what)
+		// A cluster that still runs the rejected version keeps it if the version of the rollback fails and is withdrawn.
+		keepsIt := goesBack && m.values[before.Status.AppliedDeploymentID].Version == to
+		m.require(l.rollbackTo == 0 || l.isRevert() || keepsIt, "rule 3: %s, which is rejected", what)
 		m.require(l.rollbackTo > 0 || !head.failed() || forEarlierRollout, "rule 2: %s, although it has failed and has not been watched ready since", what)
 	}
 	switch {
@@ -493,13 +495,20 @@ func (m *model) checkReports() {
 	}
 }
 
+// lostFailedVersion reports whether a cluster has left and returned since the head failed on it. It does not get that version
+// again, so only a user can end the failure.
+func (m *model) lostFailedVersion(c *modelCluster) bool {
+	head := m.ledgerOf(m.git.name).head()
+	return head.mayHaveFailed[c.index] && m.releasedTo(c.deployments[m.git.name]).Version != head.version
+}
+
 // converge ends all faults. All clusters must then get the newest version, and the hub must stop writing.
 func (m *model) converge() {
 	m.heal()
 	m.settle()
 	m.finishRollout()
 	// A hold for a lost rollback or a restored HelmOp, and a rejection, last until a user acts.
-	if isBadVersion(m.git.head()) || m.ledgerOf(m.git.name).rollbackTo > 0 || m.restores > 0 {
+	if isBadVersion(m.git.head()) || m.ledgerOf(m.git.name).rollbackTo > 0 || m.restores > 0 || slices.ContainsFunc(m.sites, m.lostFailedVersion) {
 		m.commitVersion("fix", true)
 		m.finishRollout()
 	}

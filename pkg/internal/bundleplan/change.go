@@ -166,7 +166,8 @@ func (p *planner) annotateVersion(c *cluster, bd *fleet.BundleDeployment) {
 	if p.History.Rollback.To > 0 {
 		source.Rejected = p.History.Version
 	}
-	if running := bd.Status.Running; running != nil && !bdstatus.Held(c.wanted.Deployment) && !p.contradictsAgent(running) {
+	running := bd.Status.Running
+	if running != nil && !bdstatus.Held(c.wanted.Deployment) && !p.contradictsAgent(running) && !p.mayBeRejectedPlaintext(running) {
 		source.Rollbacks = max(source.Rollbacks, running.Rollbacks) // a rollback that a restore has lost is no longer relevant
 	}
 	source.Annotate(bd)

@@ -1,6 +1,7 @@
 package bundleplan
 
 import (
+	"slices"
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
@@ -18,6 +19,8 @@ type hold struct {
 	since      time.Time
 	generation int64
 	rollback   string
+	// synced is the first revision since then that is known to be the source's current one, or 0.
+	synced int64
 }
 
 // planHolds finds the held releases that may be replaced, and requests a sync for the others. A HelmOp gets no request: it
@@ -38,10 +41,13 @@ func (p *planner) planHolds() {
 		if !known || seen.generation > bundle.Generation {
 			seen = hold{since: p.now, generation: bundle.Generation, rollback: bundle.Annotations[revision.RollbackAnnotation]}
 		}
+		if seen.synced == 0 && p.hasChangedSince(seen) {
+			seen.synced = p.History.Current()
+		}
 		p.memory.holds[bd.UID] = seen
 		if bdstatus.Held(bd) {
 			c.mayConfirm = p.isNewerThanBackup(c.candidate, seen)
-			needsSync = needsSync || !c.mayConfirm && !p.contradictsAgent(bd.Status.Running)
+			needsSync = needsSync || !c.mayConfirm && !p.hasChangedSince(seen) && !p.contradictsAgent(bd.Status.Running)
 		}
 	}
 	fromGit := bundle.Labels[fleet.RepoLabel] != "" && bundle.Spec.HelmOpOptions == nil
@@ -52,8 +58,24 @@ func (p *planner) isNewerThanBackup(t *Target, seen hold) bool {
 	bundle := p.History.Bundle
 	generatedByHub := names.IsAgentBundle(bundle, t.Cluster)
 	rolledBackByUser := bundle.Annotations[revision.RollbackAnnotation] != seen.rollback && p.History.Rollback.Reason == fleet.BundleReasonRollbackRequested
-	changed := bundle.Generation > seen.generation || resync.Between(bundle, seen.since, p.now)
-	return generatedByHub || rolledBackByUser || changed && !p.contradictsAgent(t.Deployment.Status.Running)
+	running := t.Deployment.Status.Running
+	hasNewPlaintext := seen.synced > 0 && p.History.Current() > seen.synced
+	mayLoseRollback := p.contradictsAgent(running) || p.mayBeRejectedPlaintext(running) && !hasNewPlaintext
+	return generatedByHub || rolledBackByUser || p.hasChangedSince(seen) && !mayLoseRollback
+}
+
+func (p *planner) hasChangedSince(seen hold) bool {
+	bundle := p.History.Bundle
+	return bundle.Generation > seen.generation || resync.Between(bundle, seen.since, p.now)
+}
+
+// mayBeRejectedPlaintext reports whether the spec may be the version of a lost rollback, encrypted again. The hub cannot compare
+// the two without a revision of the rejected version.
+func (p *planner) mayBeRejectedPlaintext(running *fleet.RunningVersion) bool {
+	hist := p.History
+	lostRollback := running.Rejected != "" && running.Rollbacks > hist.Rollbacks()
+	isRecorded := func(rev *fleet.BundleRevision) bool { return rev.Spec.Version == running.Rejected }
+	return lostRollback && hist.Bundle.Spec.Decryption != nil && !slices.ContainsFunc(hist.Revisions, isRecorded)
 }
 
 // contradictsAgent reports whether the hub has lost a rollback or an undo that an agent has carried out, and would reverse it. A sync

@@ -20,18 +20,11 @@ import (
 )
 
 // Succession observes the Bundles that may continue a deleted one. The Bundle is requeued after each of them is reconciled.
-func (o *Observer) Succession(deleted *fleet.Bundle) (s bundleplan.Succession, err error) {
-	if !successor.HasSource(deleted) {
+func (o *Observer) Succession(deleted *fleet.Bundle, deployments []*fleet.BundleDeployment) (s bundleplan.Succession, err error) {
+	if !successor.HasSource(deleted) || len(deployments) == 0 {
 		return s, nil
 	}
-	existing, err := o.DeploymentsOf(deleted.Namespace, deleted.Name)
-	if err != nil {
-		return s, err
-	}
-	s.Deleted, s.Deployments = deleted, slices.DeleteFunc(existing, o.IsLeaving)
-	if len(s.Deployments) == 0 {
-		return s, nil
-	}
+	s.Deleted, s.Deployments = deleted, deployments
 	bundles, err := o.Bundles.Cache().List(deleted.Namespace, labels.Everything())
 	if err != nil {
 		return s, fmt.Errorf("listing Bundles: %w", err)

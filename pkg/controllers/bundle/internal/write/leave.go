@@ -10,6 +10,8 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/internal/bundleplan"
@@ -30,15 +32,21 @@ const LeavingAfter = 5 * time.Second
 var errNotGone = errors.New("its BundleDeployments are being deleted")
 
 // Leave removes a bundle from all clusters, except where it is being handed over or waits for a dependent, and then removes its
-// finalizer.
-func (w *Writer) Leave(bundle *fleet.Bundle, handover bundleplan.Handover, dependents bundleplan.Dependents) error {
+// finalizer. observed are the BundleDeployments that handover and dependents cover.
+func (w *Writer) Leave(bundle *fleet.Bundle, observed []*fleet.BundleDeployment, handover bundleplan.Handover, dependents bundleplan.Dependents) error {
 	if !slices.Contains(bundle.Finalizers, names.BundleFinalizer) || w.deletionOf(bundle).finalized == bundle.ResourceVersion {
 		return nil
 	}
 	// A command that deletes several objects sends one request after another, so a dependent's deletion may be about to arrive.
 	dependentMayFollow := dependents.Staying && w.Clock.Since(bundle.DeletionTimestamp.Time).Abs() < LeavingAfter
+	decided := sets.New[types.UID]()
+	for _, bd := range observed {
+		decided.Insert(bd.UID)
+	}
 	keep := func(bd *fleet.BundleDeployment) bool {
-		return dependentMayFollow || handover.Keep.Has(bd.UID) || dependents.Leaving[bd.Namespace] != ""
+		// A successor may need one that the cache did not have yet. Its event requeues the Bundle.
+		awaitsCache := !decided.Has(bd.UID) && successor.HasSource(bundle) && w.Shard.Owns(bd)
+		return awaitsCache || dependentMayFollow || handover.Keep.Has(bd.UID) || dependents.Leaving[bd.Namespace] != ""
 	}
 	err := w.removeAll(bundle.Namespace, bundle.Name, removal.CauseOf(bundle), false, keep)
 	if err == nil || errors.Is(err, errNotGone) {
