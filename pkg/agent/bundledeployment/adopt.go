@@ -224,7 +224,7 @@ func looksRestored(last, now record.Wanted, running record.Running, status fleet
 		return true
 	case now.Source.Rollbacks < running.Rollbacks: // a rollback or an undo changes no generation
 		return true
-	case running.Reported && differ(reported, running.DeploymentID):
+	case running.Reported && (differ(reported, running.DeploymentID) || sameObject && reported == ""): // the hub has lost a report
 		return true
 	case last.Source.BundleUID == "" || now.Source.BundleUID == "":
 		return differ(last.Origin, now.Origin)
@@ -235,10 +235,11 @@ func looksRestored(last, now record.Wanted, running record.Running, status fleet
 	return !sameObject || !last.SourceRestored
 }
 
-// goesBackWithoutRollback reports whether the hub wants an earlier revision than before. The generation does not show that, because
-// a cluster behind a gate gets an earlier revision with the Bundle's current generation.
+// goesBackWithoutRollback reports whether the hub wants an earlier revision than before, or none. The generation does not show that,
+// because a cluster behind a gate gets an earlier revision with the Bundle's current generation.
 func goesBackWithoutRollback(last, now record.Wanted) bool {
-	return now.Source.Rollbacks == last.Source.Rollbacks && now.Revision > 0 && now.Revision < last.Revision
+	isKnown := now.Revision > 0 || now.DeploymentID == ""
+	return now.Source.Rollbacks == last.Source.Rollbacks && isKnown && now.Revision < last.Revision
 }
 
 // adopt updates the record, and assigns a release of another hub to this one without a new revision.

@@ -1,6 +1,7 @@
 package bundledeployment
 
 import (
+	"cmp"
 	"errors"
 	"testing"
 	"time"
@@ -125,21 +126,32 @@ func TestLooksRestored(t *testing.T) {
 	recreated := func(w *wanted) { w.UID, w.Generation, w.Origin = "new", 1, "new" }
 	for name, test := range map[string]struct {
 		last, now func(*wanted)
-		status    string
+		status    *string
 		want      bool
 	}{
-		"an update":                        {},
-		"the cluster's labels changed":     {now: func(w *wanted) { w.Source.Generation = 5 }},
-		"an older Bundle":                  {now: func(w *wanted) { recreated(w); w.Source.Generation = 4 }, want: true},
-		"a snapshot":                       {now: func(w *wanted) { w.Generation = 7 }, want: true},
-		"an older status":                  {status: "v0", want: true},
-		"another Bundle":                   {now: func(w *wanted) { recreated(w); w.Source.BundleUID = "new" }, want: true},
-		"the first update after a restore": {last: func(w *wanted) { w.SourceRestored = true }, now: func(w *wanted) { w.Source.BundleUID = "new" }},
+		"an update":                             {},
+		"the cluster's labels changed":          {now: func(w *wanted) { w.Source.Generation = 5 }},
+		"an older Bundle":                       {now: func(w *wanted) { recreated(w); w.Source.Generation = 4 }, want: true},
+		"a snapshot":                            {now: func(w *wanted) { w.Generation = 7 }, want: true},
+		"an older status":                       {status: new("v0"), want: true},
+		"a status from before the first report": {status: new(""), want: true},
+		"a new BundleDeployment has no status":  {now: recreated, status: new("")},
+		"another Bundle":                        {now: func(w *wanted) { recreated(w); w.Source.BundleUID = "new" }, want: true},
+		"the first update after a restore":      {last: func(w *wanted) { w.SourceRestored = true }, now: func(w *wanted) { w.Source.BundleUID = "new" }},
 		"a second restore": {
 			last: func(w *wanted) { w.SourceRestored = true }, now: func(w *wanted) { recreated(w); w.Source.BundleUID = "new" }, want: true,
 		},
 		"a backup from before the cluster passed a gate": {
 			last: func(w *wanted) { w.Revision = 2 }, now: func(w *wanted) { recreated(w); w.Source.Generation, w.Revision = 5, 1 }, want: true,
+		},
+		"a backup from before the cluster joined, and a later commit": {
+			last: func(w *wanted) { w.Revision = 2 }, now: func(w *wanted) { recreated(w); w.Revision = 1 }, want: true,
+		},
+		"the same, with a version that is only staged": {
+			last: func(w *wanted) { w.Revision = 2 }, now: func(w *wanted) { recreated(w); w.DeploymentID = "" }, want: true,
+		},
+		"a backup from before a rollback that changed no release": {
+			last: func(w *wanted) { w.Source.Rollbacks = 1 }, now: recreated, want: true,
 		},
 		"a withdrawn version": {last: func(w *wanted) { w.Revision = 2 }, now: func(w *wanted) { w.Source.Generation, w.Revision = 5, 1 }},
 		"a Cluster that was recreated with other labels": {
@@ -168,7 +180,7 @@ func TestLooksRestored(t *testing.T) {
 			test.now(&now)
 		}
 		running := record.Running{RunningVersion: fleet.RunningVersion{DeploymentID: "v1"}, Reported: true}
-		assert.Equal(t, test.want, looksRestored(last, now, running, fleet.BundleDeploymentStatus{AppliedDeploymentID: test.status}), name)
+		assert.Equal(t, test.want, looksRestored(last, now, running, fleet.BundleDeploymentStatus{AppliedDeploymentID: *cmp.Or(test.status, new("v1"))}), name)
 	}
 }
 

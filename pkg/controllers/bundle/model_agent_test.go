@@ -54,6 +54,8 @@ type modelRelease struct {
 	helmdeployer.Release
 	revision int
 	version  string
+	// releasedAt is when the hub chose the version, which a frozen agent applies much later.
+	releasedAt time.Time
 	// rolledBackFrom is a version that must not return. newerThanBackup is set if the hub was restored to an earlier state.
 	rolledBackFrom  string
 	newerThanBackup bool

@@ -54,6 +54,8 @@ type ledger struct {
 	automatic, undone bool
 	// previous is the version that was ready on each cluster when it got the head, if that is certain.
 	previous [len(modelClusters)]string
+	// releasedAt is when the hub last gave each cluster another version.
+	releasedAt [len(modelClusters)]time.Time
 	// admittedByProd is the index of the last rollout that certainly reached production and was not given up, or -1.
 	admittedByProd int
 }
@@ -302,7 +304,7 @@ func (m *model) noteRestore(b *modelBackup) {
 	}
 	for _, c := range m.sites {
 		for name, r := range c.releases {
-			r.newerThanBackup = name != dependentName && r.AppliedAt.After(b.taken)
+			r.newerThanBackup = name != dependentName && r.releasedAt.After(b.taken)
 		}
 	}
 }
@@ -327,7 +329,7 @@ func (m *model) checkWrite(c *modelCluster, b *fleet.Bundle, before, after *flee
 	default:
 		m.checkRelease(c, b, before, to, what)
 	}
-	c.had[b.Name] = append(c.had[b.Name], to)
+	c.had[b.Name], l.releasedAt[c.index] = append(c.had[b.Name], to), time.Now()
 }
 
 func (m *model) checkRelease(c *modelCluster, b *fleet.Bundle, before *fleet.BundleDeployment, to, what string) {
@@ -470,6 +472,7 @@ func (m *model) checkApply(c *modelCluster, job helmdeployer.Job, r *modelReleas
 	if version == r.version {
 		return
 	}
+	r.releasedAt = l.releasedAt[c.index]
 	m.require(bd.Spec.DeploymentID == job.DeploymentID && !bd.Spec.Paused && !bd.Spec.OffSchedule, "rule 5: %s, which the hub does not want there now", what)
 	m.require(version != r.rolledBackFrom, "rule 3: %s, although it was rolled back from it", what)
 	m.require(!r.newerThanBackup || slices.Contains(m.git.versions[m.restoredAt:], version), "rule 1: %s, because the hub was restored", what)

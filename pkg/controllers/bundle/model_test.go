@@ -225,6 +225,72 @@ func TestRolloutModelRegressions(t *testing.T) {
 				{"wait", "", 68}, {"restore objects", "", 47},
 			},
 		},
+		"a failed cluster leaves and returns": {
+			scenario{prodSoak: true, twoClusters: true}, []event{
+				{"good commit", "", 17}, {"freeze", "canary", 72}, {"finish rollout", "", 60}, {"join or leave", "canary", 46},
+			},
+		},
+		"a report reaches a BundleDeployment that was created again": {
+			scenario{}, []event{
+				{"break", "canary2", 41}, {"rename", "", 78}, {"wait", "", 87}, {"target", "canary2", 24}, {"reconcile", "", 62},
+			},
+		},
+		"a key rotation follows a restore that has lost a rollback": {
+			scenario{encrypted: true, twoClusters: true}, []event{
+				{"back up", "", 46}, {"bad commit", "", 27}, {"good commit", "", 71}, {"rollback to", "", 9}, {"agent", "canary", 90},
+				{"wait", "", 46}, {"restore objects", "", 91}, {"rotate key", "", 57},
+			},
+		},
+		"a restore from before a cluster joined": {
+			scenario{}, []event{
+				{"good commit", "", 12}, {"join or leave", "prod2", 2}, {"back up", "", 1}, {"heal", "", 48}, {"finish rollout", "", 23},
+				{"restore snapshot", "", 88}, {"bad commit", "", 63},
+			},
+		},
+		"a restore from before a cluster joined, and a pause": {
+			scenario{prodSoak: true, twoClusters: true}, []event{
+				{"group", "", 70}, {"finish rollout", "", 5}, {"bad commit", "", 85}, {"heal", "", 43}, {"back up", "", 27},
+				{"change partition", "prod", 90}, {"wait", "", 11}, {"restore snapshot", "", 38}, {"pause bundle", "", 74},
+				{"agent", "prod", 72},
+			},
+		},
+		"the cache lacks a BundleDeployment during a handover": {
+			scenario{twoClusters: true}, []event{
+				{"join or leave", "canary", 20}, {"back up", "", 93}, {"move", "", 56}, {"heal", "", 78}, {"join or leave", "prod", 64},
+				{"restore snapshot", "", 40}, {"stale caches", "", 45}, {"wait", "", 23},
+			},
+		},
+		"the version of a rollback fails and is withdrawn": {
+			scenario{}, []event{
+				{"change partition", "prod2", 19}, {"bad commit", "", 18}, {"good commit", "", 87}, {"wait", "", 78}, {"rollback to", "", 13},
+				{"schedule", "prod2", 68}, {"wait", "", 96},
+			},
+		},
+		"a second restore loses a rollback that changed no release": {
+			scenario{}, []event{
+				{"good commit", "", 9}, {"agent", "canary", 47}, {"back up", "", 73}, {"revert", "", 98}, {"wait", "", 57},
+				{"restore snapshot", "", 51}, {"rollback to", "", 16}, {"wait", "", 10}, {"restore objects", "", 97},
+			},
+		},
+		"a restore loses a report, and the version is withdrawn": {
+			scenario{}, []event{
+				{"bad commit", "", 78}, {"bad commit", "", 75}, {"back up", "", 68}, {"back up", "", 62}, {"rename", "", 70},
+				{"revert", "", 13}, {"back up", "", 88}, {"finish rollout", "", 35}, {"offline", "canary2", 65}, {"restore snapshot", "", 98},
+				{"finish rollout", "", 82},
+			},
+		},
+		"a backup has an undo that the hub had not counted": {
+			scenario{autoRollback: true}, []event{
+				{"bad commit", "", 92}, {"wait", "", 80}, {"undo", "", 22}, {"back up", "", 59}, {"bad commit", "", 34}, {"wait", "", 47},
+				{"restore objects", "", 37},
+			},
+		},
+		"a restore brings back a rollback": {
+			scenario{twoClusters: true}, []event{
+				{"good commit", "", 50}, {"rollback to", "", 50}, {"back up", "", 78}, {"schedule", "canary", 46}, {"target", "canary", 22},
+				{"settle", "", 21}, {"restore snapshot", "", 1},
+			},
+		},
 		"a rollback to a version that was never good withdraws the rejected one": {
 			scenario{}, []event{
 				{"bad commit", "", 88}, {"good commit", "", 20}, {"good commit", "", 8}, {"schedule", "prod2", 67}, {"wait", "", 47}, {"rollback to", "", 81},

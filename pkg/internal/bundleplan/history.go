@@ -93,6 +93,19 @@ func (h History) Rollbacks() int64 {
 	return newest.Rollbacks
 }
 
+// RollbacksOfNewVersion is the count that the next revision starts with. It includes a rollback or an undo that the new version
+// has ended before the hub counted it, because a hub that is restored from a backup of that moment counts it too.
+func (h History) RollbacksOfNewVersion() int64 {
+	if len(h.Revisions) == 0 {
+		return 0
+	}
+	newest := h.Revisions[0].Spec
+	if h.Ended.Rejected == newest.Version && h.Ended.To != newest.RolledBackTo {
+		return newest.Rollbacks + 1
+	}
+	return newest.Rollbacks
+}
+
 // rollbackSummary is empty unless the Bundle is rolled back.
 func (h History) rollbackSummary() string {
 	to := revision.Find(h.Revisions, h.Rollback.To)

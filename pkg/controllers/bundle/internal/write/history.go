@@ -56,9 +56,7 @@ func (w *Writer) Record(s *bundleplan.Snapshot) error {
 		return err
 	}
 	if v.Revision == 0 {
-		if len(hist.Revisions) > 0 {
-			rev.Spec.Rollbacks = hist.Revisions[0].Spec.Rollbacks
-		}
+		rev.Spec.Rollbacks = hist.RollbacksOfNewVersion()
 		s.RecordGroups(rev, w.Clock.Now())
 		if rev, err = w.Revisions.Create(rev); apierrors.IsAlreadyExists(err) {
 			rev, err = w.Revisions.Get(v.Bundle.Namespace, revision.Name(v.Bundle.Name, info.Revision), metav1.GetOptions{})
