@@ -104,8 +104,8 @@ func (r *Reconciler) observeDependencies(b bundle) (string, error) {
 	r.dependents.set(b.name, needs)
 	others := b.session.all()
 	for i, other := range others {
-		// A restored status may report a version that the cluster no longer runs.
-		if isInstalled(other.Status) && r.records.Get(other.Name).Running.DeploymentID != other.Status.AppliedDeploymentID {
+		// A restored status may report a release that was uninstalled, so it counts only once the agent has reconciled that bundle.
+		if isInstalled(other.Status) && r.records.Get(other.Name).Wanted.UID != other.UID {
 			others[i] = &fleet.BundleDeployment{ObjectMeta: other.ObjectMeta, Spec: other.Spec}
 		}
 	}

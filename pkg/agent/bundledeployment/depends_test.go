@@ -8,8 +8,10 @@ import (
 	"github.com/stretchr/testify/require"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/client-go/tools/cache"
 
 	"github.com/rancher/fleet/pkg/agent/drift"
+	"github.com/rancher/fleet/pkg/agent/internal/record"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/names"
 )
@@ -101,6 +103,27 @@ func TestDependenciesCountByWhatTheyAreToBe(t *testing.T) {
 			assert.Equal(t, test.want, got)
 		})
 	}
+}
+
+func TestRestoredStatusDoesNotSatisfyADependency(t *testing.T) {
+	base := &fleet.BundleDeployment{
+		ObjectMeta: metav1.ObjectMeta{Name: "base", UID: "uid", Labels: map[string]string{"tier": "db"}},
+		Spec:       fleet.BundleDeploymentSpec{DeploymentID: "a", StagedDeploymentID: "a"},
+		Status:     fleet.BundleDeploymentStatus{AppliedDeploymentID: "a", Release: "default/base:1", Ready: true, NonModified: true},
+	}
+	app := bundle{name: "app", bd: &fleet.BundleDeployment{}, session: &connection{store: cache.NewStore(cache.MetaNamespaceKeyFunc)}}
+	app.bd.Spec.DependsOn = []fleet.BundleRef{{Selector: &metav1.LabelSelector{MatchLabels: base.Labels}}}
+	require.NoError(t, app.session.store.Add(base))
+	r := &Reconciler{records: record.NewStore(nil)}
+
+	waitsFor, err := r.observeDependencies(app)
+	require.NoError(t, err)
+	assert.Equal(t, "dependent bundle(s) are not ready: [base]", waitsFor)
+
+	require.NoError(t, r.records.Save(t.Context(), base.Name, record.Record{Wanted: record.Wanted{UID: base.UID}}))
+	waitsFor, err = r.observeDependencies(app)
+	require.NoError(t, err)
+	assert.Empty(t, waitsFor)
 }
 
 func TestASelectorThatCannotBeIsTold(t *testing.T) {

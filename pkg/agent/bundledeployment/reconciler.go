@@ -314,7 +314,7 @@ func (r *Reconciler) finish(ctx context.Context, b bundle, err error) error {
 	if before.Removal != b.record.Removal {
 		r.LeftoversChanged()
 	}
-	if b.bd != nil && before.Running.DeploymentID != b.record.Running.DeploymentID {
+	if b.bd != nil && before.Wanted.UID != b.record.Wanted.UID {
 		r.enqueueDependents(b.bd)
 	}
 	if b.state.failures++; err == nil {
