@@ -192,6 +192,9 @@ func adopted(o observation) record.Record {
 	if last.UID == wanted.UID {
 		wanted.Origin = o.record.Wanted.Origin
 	}
+	if differ(last.UID, wanted.UID) && wanted.DeploymentID == "" && !o.adoption.deleted {
+		wanted.Revision = last.Revision // the first version of the new object is compared with it
+	}
 	if o.adoption.overtaken && o.adoption.found.DeploymentID == "" {
 		wanted.Attempted = last.DeploymentID
 	}
@@ -229,17 +232,17 @@ func looksRestored(last, now record.Wanted, running record.Running, status fleet
 	case last.Source.BundleUID == "" || now.Source.BundleUID == "":
 		return differ(last.Origin, now.Origin)
 	case last.Source.BundleUID == now.Source.BundleUID:
+		isFirstVersion := !sameObject || last.DeploymentID == ""
 		return now.Source.Generation < last.Source.Generation || now.Source.Rollbacks < last.Source.Rollbacks ||
-			!sameObject && goesBackWithoutRollback(last, now)
+			isFirstVersion && goesBackWithoutRollback(last, now)
 	}
 	return !sameObject || !last.SourceRestored
 }
 
-// goesBackWithoutRollback reports whether the hub wants an earlier revision than before, or none. The generation does not show that,
-// because a cluster behind a gate gets an earlier revision with the Bundle's current generation.
+// goesBackWithoutRollback reports whether the hub wants an earlier revision than before. The generation does not show that, because
+// a cluster behind a gate gets an earlier revision with the Bundle's current generation.
 func goesBackWithoutRollback(last, now record.Wanted) bool {
-	isKnown := now.Revision > 0 || now.DeploymentID == ""
-	return now.Source.Rollbacks == last.Source.Rollbacks && isKnown && now.Revision < last.Revision
+	return now.Source.Rollbacks == last.Source.Rollbacks && now.Revision > 0 && now.Revision < last.Revision
 }
 
 // adopt updates the record, and assigns a release of another hub to this one without a new revision.

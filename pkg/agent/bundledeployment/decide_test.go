@@ -147,8 +147,11 @@ func TestLooksRestored(t *testing.T) {
 		"a backup from before the cluster joined, and a later commit": {
 			last: func(w *wanted) { w.Revision = 2 }, now: func(w *wanted) { recreated(w); w.Revision = 1 }, want: true,
 		},
-		"the same, with a version that is only staged": {
-			last: func(w *wanted) { w.Revision = 2 }, now: func(w *wanted) { recreated(w); w.DeploymentID = "" }, want: true,
+		"the same, after a version that was only staged": {
+			last: func(w *wanted) { w.DeploymentID, w.Revision = "", 2 }, now: func(w *wanted) { w.Revision = 1 }, want: true,
+		},
+		"a Cluster that was recreated behind a gate": {
+			last: func(w *wanted) { w.Revision = 2 }, now: func(w *wanted) { recreated(w); w.DeploymentID = "" },
 		},
 		"a backup from before a rollback that changed no release": {
 			last: func(w *wanted) { w.Source.Rollbacks = 1 }, now: recreated, want: true,

@@ -104,12 +104,22 @@ func (r *Reconciler) observeDependencies(b bundle) (string, error) {
 	r.dependents.set(b.name, needs)
 	others := b.session.all()
 	for i, other := range others {
-		// A restored status may report a release that was uninstalled, so it counts only once the agent has reconciled that bundle.
-		if isInstalled(other.Status) && r.records.Get(other.Name).Wanted.UID != other.UID {
-			others[i] = &fleet.BundleDeployment{ObjectMeta: other.ObjectMeta, Spec: other.Spec}
-		}
+		others[i] = r.withCheckedStatus(b.session, other)
 	}
 	return unmet(b.bd, others)
+}
+
+// withCheckedStatus returns a BundleDeployment with the agent's last report. A restored status may name a release that was
+// uninstalled, so it counts only once the agent has reconciled that bundle.
+func (r *Reconciler) withCheckedStatus(session *connection, bd *fleet.BundleDeployment) *fleet.BundleDeployment {
+	reconciled := r.records.Get(bd.Name).Wanted.UID == bd.UID // first, because the record is saved after the report
+	switch _, status := session.latest(bd.Name); {
+	case status == nil, !reconciled && isInstalled(*status):
+		return &fleet.BundleDeployment{ObjectMeta: bd.ObjectMeta, Spec: bd.Spec}
+	case status != &bd.Status:
+		return &fleet.BundleDeployment{ObjectMeta: bd.ObjectMeta, Spec: bd.Spec, Status: *status}
+	}
+	return bd
 }
 
 // enqueueDependents requeues the bundles that wait for a BundleDeployment.

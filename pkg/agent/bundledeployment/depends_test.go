@@ -13,6 +13,7 @@ import (
 	"github.com/rancher/fleet/pkg/agent/drift"
 	"github.com/rancher/fleet/pkg/agent/internal/record"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/names"
 )
 
@@ -107,11 +108,14 @@ func TestDependenciesCountByWhatTheyAreToBe(t *testing.T) {
 
 func TestRestoredStatusDoesNotSatisfyADependency(t *testing.T) {
 	base := &fleet.BundleDeployment{
-		ObjectMeta: metav1.ObjectMeta{Name: "base", UID: "uid", Labels: map[string]string{"tier": "db"}},
+		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "base", UID: "uid", Labels: map[string]string{"tier": "db"}},
 		Spec:       fleet.BundleDeploymentSpec{DeploymentID: "a", StagedDeploymentID: "a"},
 		Status:     fleet.BundleDeploymentStatus{AppliedDeploymentID: "a", Release: "default/base:1", Ready: true, NonModified: true},
 	}
-	app := bundle{name: "app", bd: &fleet.BundleDeployment{}, session: &connection{store: cache.NewStore(cache.MetaNamespaceKeyFunc)}}
+	app := bundle{name: "app", bd: &fleet.BundleDeployment{}, session: &connection{
+		Session: Session{Namespace: base.Namespace}, store: cache.NewStore(cache.MetaNamespaceKeyFunc),
+		recent: kube.NewRecent[*fleet.BundleDeployment](),
+	}}
 	app.bd.Spec.DependsOn = []fleet.BundleRef{{Selector: &metav1.LabelSelector{MatchLabels: base.Labels}}}
 	require.NoError(t, app.session.store.Add(base))
 	r := &Reconciler{records: record.NewStore(nil)}

@@ -52,6 +52,8 @@ type ledger struct {
 	// rollbackTo is the number of a rollout while the head is rejected.
 	rollbackTo        int
 	automatic, undone bool
+	// commandAt is the time of the user's last rollback or undo.
+	commandAt time.Time
 	// previous is the version that was ready on each cluster when it got the head, if that is certain.
 	previous [len(modelClusters)]string
 	// releasedAt is when the hub last gave each cluster another version.
@@ -70,6 +72,8 @@ type rolloutFacts struct {
 	wasReleased, wasRolledBack bool
 	suspectSince, unreadySince [len(modelClusters)]time.Time
 	mayHaveFailed, hasFailed   [len(modelClusters)]bool
+	// wasRemoved is set for a cluster that has lost its BundleDeployment during the rollout.
+	wasRemoved [len(modelClusters)]bool
 }
 
 func (r *rolloutFacts) mayFail() bool { return slices.Contains(r.mayHaveFailed[:], true) }
@@ -86,6 +90,12 @@ func (l *ledger) candidate() *rolloutFacts {
 // isRevert reports whether an earlier rollout had the head's version. A cluster may then get that version on behalf of the earlier one.
 func (l *ledger) isRevert() bool {
 	return slices.IndexFunc(l.rollouts, func(r rolloutFacts) bool { return r.version == l.head().version }) < len(l.rollouts)-1
+}
+
+func (l *ledger) noteRemoval(c *modelCluster) {
+	if l.previous[c.index] = ""; len(l.rollouts) > 0 {
+		l.head().wasRemoved[c.index] = true
+	}
 }
 
 func cloneLedgers(ledgers map[string]*ledger) map[string]*ledger {
@@ -261,6 +271,7 @@ func (m *model) noteApproval(name string) {
 func (m *model) noteRollback(name string, to int) {
 	l := m.ledgerOf(name)
 	l.rollbackTo, l.automatic, l.undone, l.admittedByProd, l.previous = to, false, to == 0, -1, [len(modelClusters)]string{}
+	l.commandAt = time.Now()
 	r := l.head()
 	r.wasRolledBack, r.hasFailed, r.unreadySince = true, [len(modelClusters)]bool{}, [len(modelClusters)]time.Time{}
 	m.forgetRollbacks()
@@ -314,7 +325,8 @@ func (m *model) checkWrite(c *modelCluster, b *fleet.Bundle, before, after *flee
 	l := m.ledgerOf(b.Name)
 	if before != nil && (after == nil || after.UID != before.UID) {
 		m.checkDeletion(c, b, before)
-		l.previous[c.index], before = "", nil
+		l.noteRemoval(c)
+		before = nil
 	}
 	from, to := m.releasedTo(before).Version, m.releasedTo(after).Version
 	if from == to || to == "" {
@@ -347,7 +359,8 @@ func (m *model) checkRelease(c *modelCluster, b *fleet.Bundle, before *fleet.Bun
 		head.suspectSince[c.index] = cmp.Or(head.suspectSince[c.index], time.Now())
 		forEarlierRollout := from == "" && l.isRevert()
 		// A cluster that still runs the rejected version keeps it if the version of the rollback fails and is withdrawn.
-		keepsIt := goesBack && m.values[before.Status.AppliedDeploymentID].Version == to
+		rollbackMayHaveFailed := !l.automatic && time.Since(l.commandAt) >= modelDeadline
+		keepsIt := goesBack && rollbackMayHaveFailed && m.values[before.Status.AppliedDeploymentID].Version == to
 		m.require(l.rollbackTo == 0 || l.isRevert() || keepsIt, "rule 3: %s, which is rejected", what)
 		m.require(l.rollbackTo > 0 || !head.failed() || forEarlierRollout, "rule 2: %s, although it has failed and has not been watched ready since", what)
 	}
@@ -498,11 +511,11 @@ func (m *model) checkReports() {
 	}
 }
 
-// lostFailedVersion reports whether a cluster has left and returned since the head failed on it. It does not get that version
-// again, so only a user can end the failure.
+// lostFailedVersion reports whether a cluster has lost its BundleDeployment, and the head may have failed on it. It does not get
+// that version again, so only a user can end the failure.
 func (m *model) lostFailedVersion(c *modelCluster) bool {
 	head := m.ledgerOf(m.git.name).head()
-	return head.mayHaveFailed[c.index] && m.releasedTo(c.deployments[m.git.name]).Version != head.version
+	return head.mayHaveFailed[c.index] && head.wasRemoved[c.index] && m.releasedTo(c.deployments[m.git.name]).Version != head.version
 }
 
 // converge ends all faults. All clusters must then get the newest version, and the hub must stop writing.
@@ -515,8 +528,9 @@ func (m *model) converge() {
 		m.commitVersion("fix", true)
 		m.finishRollout()
 	}
-	// A HelmOp's change ends only the holds that the controller has seen. An agent reports none for a version that is only staged.
-	if m.helmOp && slices.ContainsFunc(listAll(m.t, m.deployments), isHeld) {
+	// A change of a HelmOp, or of encrypted files after a lost rollback, ends only the holds that the controller has seen. An agent
+	// reports none for a version that is only staged.
+	if (m.helmOp || m.encrypted) && slices.ContainsFunc(listAll(m.t, m.deployments), isHeld) {
 		m.commitVersion("fix2", true)
 		m.finishRollout()
 	}

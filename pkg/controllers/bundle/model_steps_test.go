@@ -356,7 +356,7 @@ func (m *model) leave(c *modelCluster) {
 	for name, bd := range c.deployments {
 		m.deployments.Remove(bd.Namespace, name)
 		m.h.RecentDeployments.Seen(bd)
-		m.ledgerOf(name).previous[c.index] = ""
+		m.ledgerOf(name).noteRemoval(c)
 	}
 	c.deployments = nil
 	for _, b := range m.backups {

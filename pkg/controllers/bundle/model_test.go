@@ -285,6 +285,11 @@ func TestRolloutModelRegressions(t *testing.T) {
 				{"restore objects", "", 37},
 			},
 		},
+		"a restore reports a paused dependency that was uninstalled": {
+			scenario{dependent: true, twoClusters: true}, []event{
+				{"pause bundle", "", 6}, {"back up", "", 5}, {"heal", "", 68}, {"target", "canary", 66}, {"wait", "", 8}, {"restore snapshot", "", 64},
+			},
+		},
 		"a restore brings back a rollback": {
 			scenario{twoClusters: true}, []event{
 				{"good commit", "", 50}, {"rollback to", "", 50}, {"back up", "", 78}, {"schedule", "canary", 46}, {"target", "canary", 22},

@@ -19,8 +19,6 @@ type hold struct {
 	since      time.Time
 	generation int64
 	rollback   string
-	// synced is the first revision since then that is known to be the source's current one, or 0.
-	synced int64
 }
 
 // planHolds finds the held releases that may be replaced, and requests a sync for the others. A HelmOp gets no request: it
@@ -41,8 +39,8 @@ func (p *planner) planHolds() {
 		if !known || seen.generation > bundle.Generation {
 			seen = hold{since: p.now, generation: bundle.Generation, rollback: bundle.Annotations[revision.RollbackAnnotation]}
 		}
-		if seen.synced == 0 && p.hasChangedSince(seen) {
-			seen.synced = p.History.Current()
+		if p.memory.firstSynced == 0 && p.hasChangedSince(seen) {
+			p.memory.firstSynced = p.History.Current()
 		}
 		p.memory.holds[bd.UID] = seen
 		if bdstatus.Held(bd) {
@@ -59,7 +57,7 @@ func (p *planner) isNewerThanBackup(t *Target, seen hold) bool {
 	generatedByHub := names.IsAgentBundle(bundle, t.Cluster)
 	rolledBackByUser := bundle.Annotations[revision.RollbackAnnotation] != seen.rollback && p.History.Rollback.Reason == fleet.BundleReasonRollbackRequested
 	running := t.Deployment.Status.Running
-	hasNewPlaintext := seen.synced > 0 && p.History.Current() > seen.synced
+	hasNewPlaintext := p.memory.firstSynced > 0 && p.History.Current() > p.memory.firstSynced
 	mayLoseRollback := p.contradictsAgent(running) || p.mayBeRejectedPlaintext(running) && !hasNewPlaintext
 	return generatedByHub || rolledBackByUser || p.hasChangedSince(seen) && !mayLoseRollback
 }

@@ -62,6 +62,8 @@ type Memory struct {
 	settled map[types.UID]uint64
 	holds   map[types.UID]hold
 	groups  map[types.NamespacedName]targetedGroup
+	// firstSynced is the first revision since a hold that is known not to come from the backup, or 0.
+	firstSynced int64
 }
 
 // planner holds the intermediate results of one call of Next.

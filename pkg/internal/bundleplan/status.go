@@ -185,7 +185,7 @@ func (p *planner) withWaits(r readiness, counts fleet.BundleSummary) readiness {
 		t := c.candidate
 		if bdstatus.Held(t.Deployment) {
 			held++
-			if p.contradictsAgent(t.Deployment.Status.Running) {
+			if running := t.Deployment.Status.Running; p.contradictsAgent(running) || p.mayBeRejectedPlaintext(running) {
 				until = "you push a new version or repeat the rollback or undo that the backup lacks"
 			}
 		}

@@ -36,7 +36,8 @@ type Wanted struct {
 	Generation   int64          `json:"generation,omitempty"`
 	DeploymentID string         `json:"deploymentID,omitempty"`
 	Source       handoff.Source `json:"source,omitzero"`
-	// Revision is the number of DeploymentID in the Bundle's history, or 0 if that is unknown.
+	// Revision is the number of DeploymentID in the Bundle's history, or 0 if that is unknown. While a replaced
+	// BundleDeployment has no version yet, it is the number that the previous one had.
 	Revision int64 `json:"revision,omitempty"`
 	// SourceRestored is set if Source was restored from a backup, so that its Bundle has another UID by now.
 	SourceRestored bool `json:"sourceRestored,omitempty"`
