@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
@@ -35,4 +36,18 @@ func TestExplainStages(t *testing.T) {
 	e = At(facts).Explain()
 	assert.Equal(t, "a failed", e.Rollout.RolledBack)
 	assert.Equal(t, "a new version, or `fleet bundle rollback ws/app --undo`", e.Rollout.WaitsFor)
+}
+
+func TestExplainCountsAClusterInTheFirstPartitionThatSelectsIt(t *testing.T) {
+	facts := world(t, bundle("cm.yaml=1"), cluster("canary", prod), cluster("prod", prod))
+	facts.Bundle.Spec.RolloutStrategy = &fleet.RolloutStrategy{Partitions: []fleet.Partition{
+		{Name: "canary", ClusterName: "canary", Soak: &metav1.Duration{Duration: time.Second}}, {Name: "rest", ClusterSelector: &metav1.LabelSelector{}},
+	}}
+	e := At(facts).Explain()
+	sizes := map[string]int{}
+	for _, p := range e.Rollout.Partitions {
+		sizes[p.Name] = p.Clusters
+	}
+	assert.Equal(t, map[string]int{"canary": 1, "rest": 1}, sizes)
+	assert.Equal(t, []string{"canary", "rest"}, []string{e.Clusters[0].Partition, e.Clusters[1].Partition})
 }
