@@ -290,6 +290,12 @@ func TestRolloutModelRegressions(t *testing.T) {
 				{"pause bundle", "", 6}, {"back up", "", 5}, {"heal", "", 68}, {"target", "canary", 66}, {"wait", "", 8}, {"restore snapshot", "", 64},
 			},
 		},
+		"the version that ends a hold is withdrawn before the cluster applies it": {
+			scenario{}, []event{
+				{"back up", "", 41}, {"good commit", "", 6}, {"finish rollout", "", 93}, {"bad commit", "", 58}, {"restore objects", "", 18},
+				{"change partition", "prod2", 54}, {"schedule", "prod2", 43}, {"wait", "", 78},
+			},
+		},
 		"a restore brings back a rollback": {
 			scenario{twoClusters: true}, []event{
 				{"good commit", "", 50}, {"rollback to", "", 50}, {"back up", "", 78}, {"schedule", "canary", 46}, {"target", "canary", 22},

@@ -23,6 +23,9 @@ type admissions struct {
 
 // lastAdmitted returns the revision for a new cluster that may not get the candidate, or 0 if there is none.
 func (p *planner) lastAdmitted(c *cluster) int64 {
+	if runsReleaseThatWasHeld(c.candidate.Deployment) {
+		return 0
+	}
 	a := p.admissions()
 	partition := a.partition[c.candidate.Key()]
 	if len(c.olderDependencies) > 0 {
@@ -97,7 +100,7 @@ func (p *planner) revisionOf(bd *fleet.BundleDeployment) int64 {
 func (p *planner) previousRevision(bd *fleet.BundleDeployment) int64 {
 	number, worked := revision.Previous(bd)
 	outcome := p.History.outcome(number)
-	if outcome == "" || p.History.isRejected(number) || !worked && outcome == fleet.RevisionFailed {
+	if outcome == "" || p.History.isRejected(number) || !worked && outcome == fleet.RevisionFailed || runsReleaseThatWasHeld(bd) {
 		return 0
 	}
 	return number

@@ -76,7 +76,9 @@ func (p *planner) revisionBehindGate(c *cluster) int64 {
 		return cmp.Or(p.previousRevision(bd), p.lastAdmitted(c))
 	case isRejected && bd.Status.AppliedDeploymentID != bd.Spec.DeploymentID,
 		own > 0 && own == p.Candidate.Revision && p.stages.Withdrawn.Has(c.candidate.Key()):
-		c.goesBack = true
+		if c.goesBack = true; runsReleaseThatWasHeld(bd) {
+			return 0
+		}
 		running := revision.Of(bd, runningID(bd), p.History.Revisions)
 		return cmp.Or(max(running, p.previousRevision(bd)), p.lastAdmitted(c))
 	}

@@ -8,6 +8,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/internal/bdstatus"
+	"github.com/rancher/fleet/pkg/internal/handoff"
 	"github.com/rancher/fleet/pkg/internal/resync"
 	"github.com/rancher/fleet/pkg/internal/revision"
 	"github.com/rancher/fleet/pkg/names"
@@ -74,6 +75,16 @@ func (p *planner) mayBeRejectedPlaintext(running *fleet.RunningVersion) bool {
 	lostRollback := running.Rejected != "" && running.Rollbacks > hist.Rollbacks()
 	isRecorded := func(rev *fleet.BundleRevision) bool { return rev.Spec.Version == running.Rejected }
 	return lostRollback && hist.Bundle.Spec.Decryption != nil && !slices.ContainsFunc(hist.Revisions, isRecorded)
+}
+
+// runsReleaseThatWasHeld reports whether a hold has been confirmed, but the agent has not replaced the release yet. If the new version
+// is withdrawn, the cluster must keep that release, because every earlier revision may be older than it. bd may be nil.
+func runsReleaseThatWasHeld(bd *fleet.BundleDeployment) bool {
+	if bd == nil || bd.Status.Running == nil {
+		return false
+	}
+	confirmed := bd.Annotations[handoff.ConfirmAnnotation]
+	return confirmed != "" && confirmed == handoff.Confirmation(*bd.Status.Running) && bd.Status.Running.DeploymentID != bd.Spec.DeploymentID
 }
 
 // contradictsAgent reports whether the hub has lost a rollback or an undo that an agent has carried out, and would reverse it. A sync
