@@ -192,7 +192,7 @@ func adopted(o observation) record.Record {
 	if last.UID == wanted.UID {
 		wanted.Origin = o.record.Wanted.Origin
 	}
-	if differ(last.UID, wanted.UID) && wanted.DeploymentID == "" && !o.adoption.deleted {
+	if differ(last.UID, wanted.UID) && wanted.DeploymentID == "" && !o.adoption.deleted && !hasMoved(last, wanted) {
 		wanted.Revision = last.Revision // the first version of the new object is compared with it
 	}
 	if o.adoption.overtaken && o.adoption.found.DeploymentID == "" {
@@ -217,7 +217,7 @@ func looksRestored(last, now record.Wanted, running record.Running, status fleet
 	}
 	sameObject := last.UID == now.UID
 	switch {
-	case differ(last.Workspace, now.Workspace) || differ(last.Cluster, now.Cluster): // the cluster has moved
+	case hasMoved(last, now):
 		return false
 	case last.Held:
 		return true
@@ -237,6 +237,11 @@ func looksRestored(last, now record.Wanted, running record.Running, status fleet
 			isFirstVersion && goesBackWithoutRollback(last, now)
 	}
 	return !sameObject || !last.SourceRestored
+}
+
+// hasMoved reports whether the cluster has another workspace or name, where the Bundles have their own history.
+func hasMoved(last, now record.Wanted) bool {
+	return differ(last.Workspace, now.Workspace) || differ(last.Cluster, now.Cluster)
 }
 
 // goesBackWithoutRollback reports whether the hub wants an earlier revision than before. The generation does not show that, because

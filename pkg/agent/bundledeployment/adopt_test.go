@@ -8,11 +8,22 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/rancher/fleet/pkg/agent/internal/apitest"
+	"github.com/rancher/fleet/pkg/agent/internal/record"
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/helmdeployer"
 )
 
 // Inherit does nothing here: pkg/helmdeployer and the restore suite test it with real releases.
 func (d *deployer) Inherit(context.Context, helmdeployer.Owner, string) error { return nil }
+
+func TestStagedReplacementKeepsTheRevisionUnlessTheClusterHasMoved(t *testing.T) {
+	for workspace, revision := range map[string]int64{"before": 7, "other": 0} {
+		o := observation{adoption: &adoption{}}
+		o.bd, o.session = &fleet.BundleDeployment{}, &connection{Session: Session{Workspace: workspace}}
+		o.bd.UID, o.record.Wanted = "new", record.Wanted{UID: "old", DeploymentID: "v7", Revision: 7, Workspace: "before"}
+		assert.Equal(t, revision, adopted(o).Wanted.Revision, workspace)
+	}
+}
 
 // The watch of a deleted Cluster's agent stays open, and delivers the BundleDeployments of a Cluster with the same name.
 func TestAgentWithoutPermissionsDeploysNothingFromItsOpenWatch(t *testing.T) {
