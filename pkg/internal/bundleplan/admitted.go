@@ -100,7 +100,9 @@ func (p *planner) revisionOf(bd *fleet.BundleDeployment) int64 {
 func (p *planner) previousRevision(bd *fleet.BundleDeployment) int64 {
 	number, worked := revision.Previous(bd)
 	outcome := p.History.outcome(number)
-	if outcome == "" || p.History.isRejected(number) || !worked && outcome == fleet.RevisionFailed || runsReleaseThatWasHeld(bd) {
+	isUnknown := outcome == ""
+	mayBeBroken := p.History.isRejected(number) || !worked && outcome == fleet.RevisionFailed
+	if isUnknown || mayBeBroken || runsReleaseThatWasHeld(bd) {
 		return 0
 	}
 	return number
