@@ -124,7 +124,7 @@ func registerClusters(ctx context.Context, p parts) ([]func(context.Context), fu
 	clusters, requests, tokens, bundles := hub.Fleet.Cluster(), hub.Fleet.ClusterRegistration(), hub.Fleet.ClusterRegistrationToken(), hub.Fleet.Bundle()
 	accounts, secrets := hub.Core.ServiceAccount(), hub.Core.Secret()
 	presence := process.NewAPIMonitor(clock, func() time.Duration { return heartbeat.Pace(p.source.Get()) },
-		process.ProbeLease(hub.Clients, p.options.Election.Namespace, p.options.Election.Name))
+		probeAPIServer(hub.Clients, p.options.Election))
 
 	revocations := revocation.NewStore(secrets, clusters, p.options.Names.System)
 	revocations.Watch(ctx)
