@@ -15,6 +15,10 @@ import (
 // streamingListWait is how long a streaming list may wait for the server, in total, before its final bookmark.
 const streamingListWait = 10 * time.Second
 
+// streamingListByteCredit is the part of that wait which each byte earns back, so that a large list from a busy server completes
+// at 500 kB/s or more. A plain list would hold all objects in memory twice.
+const streamingListByteCredit = 2 * time.Microsecond
+
 // errNoBookmark is neither a timeout nor an EOF: an informer retries those, but falls back to a plain list after other errors.
 var errNoBookmark = errors.New("the bookmark that ends the initial events did not arrive")
 
@@ -23,9 +27,9 @@ var bookmarkMarkers = [][]byte{[]byte(`{"type":"BOOKMARK"`), []byte("\x0a\x08BOO
 
 // streamList sends a watch with sendInitialEvents. An informer waits forever for the bookmark that ends those events, which
 // some proxies drop. Only time spent waiting counts, so a large list that is slow to decode is not interrupted.
-func streamList(next http.RoundTripper, req *http.Request, limit time.Duration) (*http.Response, error) {
+func streamList(next http.RoundTripper, req *http.Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancel(req.Context())
-	stream := &listStream{path: req.URL.Path, remaining: limit, cancel: cancel}
+	stream := &listStream{path: req.URL.Path, remaining: streamingListWait, cancel: cancel}
 	var resp *http.Response
 	var err error
 	expired := stream.await(func() { resp, err = next.RoundTrip(req.WithContext(ctx)) })
@@ -38,6 +42,7 @@ func streamList(next http.RoundTripper, req *http.Request, limit time.Duration) 
 		cancel()
 		return nil, err
 	}
+	stream.synced = resp.StatusCode != http.StatusOK // the body is then a Status, and no bookmark follows
 	stream.body, resp.Body = resp.Body, stream
 	return resp, nil
 }
@@ -73,11 +78,15 @@ func (s *listStream) Read(p []byte) (n int, err error) {
 	if s.await(func() { n, err = s.body.Read(p) }) {
 		return 0, errNoBookmark
 	}
+	s.remaining = min(s.remaining+time.Duration(n)*streamingListByteCredit, streamingListWait)
 	s.tail = append(s.tail, p[:n]...)
 	if s.synced = slices.ContainsFunc(bookmarkMarkers, func(marker []byte) bool { return bytes.Contains(s.tail, marker) }); s.synced {
 		s.tail = nil
 	} else if extra := len(s.tail) - len(bookmarkMarkers[0]); extra > 0 {
 		s.tail = slices.Delete(s.tail, 0, extra)
+	}
+	if !s.synced && errors.Is(err, io.EOF) {
+		return n, errNoBookmark // the informer would repeat the streaming list without a delay
 	}
 	return n, err
 }

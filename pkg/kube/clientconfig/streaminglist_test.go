@@ -5,6 +5,8 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
+	"strings"
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
@@ -58,6 +60,7 @@ func TestStreamingListFailsWithoutItsBookmark(t *testing.T) {
 	}{
 		"JSON":                  {"sendInitialEvents=true", scriptedStream{added, bookmark, added}, nil},
 		"protobuf":              {"sendInitialEvents=true", scriptedStream{string(protobuf)}, nil},
+		"large and slow":        {"sendInitialEvents=true", append(slices.Repeat(scriptedStream{strings.Repeat(added, 20000)}, 12), bookmark), nil},
 		"plain watch":           {"resourceVersion=1", scriptedStream{added}, nil},
 		"dropped bookmark":      {"sendInitialEvents=true", scriptedStream{added}, errNoBookmark},
 		"dropped in a busy one": {"sendInitialEvents=true", busy, errNoBookmark},
@@ -69,7 +72,7 @@ func TestStreamingListFailsWithoutItsBookmark(t *testing.T) {
 				req := httptest.NewRequest(http.MethodGet, "/api/v1/secrets?watch=true&"+test.query, nil)
 				resp, err := (&deadline{next: test.events, after: time.Second}).RoundTrip(req)
 				if err == nil {
-					_, err = io.ReadAll(iotest.OneByteReader(resp.Body))
+					_, err = io.Copy(io.Discard, io.MultiReader(io.LimitReader(iotest.OneByteReader(resp.Body), 4096), resp.Body))
 					require.NoError(t, resp.Body.Close())
 				}
 				assert.Equal(t, test.want, err)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"k8s.io/client-go/rest"
@@ -14,7 +15,7 @@ import (
 // cannot do that: client-go makes it the timeout of the HTTP client, which cuts every watch as well. So Timeout is left 0
 // and each request gets a deadline of its own. A second use replaces nothing: the shorter time holds.
 // A streaming list that does not finish fails, so that its informer falls back to a plain list.
-// A watch ends after 5 minutes without data, and an informer lists again after any interruption.
+// A watch ends after 5 minutes without data, and an informer lists again after an interruption in which etcd may have been restored.
 func WithCallTimeout(cfg *rest.Config, d time.Duration) {
 	cfg.Timeout = 0
 	cfg.Wrap(func(next http.RoundTripper) http.RoundTripper {
@@ -24,16 +25,18 @@ func WithCallTimeout(cfg *rest.Config, d time.Duration) {
 
 // deadline is a round tripper that gives each call a time to end.
 type deadline struct {
-	next  http.RoundTripper
-	after time.Duration
+	next         http.RoundTripper
+	after        time.Duration
+	overflowedAt atomic.Pointer[time.Time]
 }
 
 func (d *deadline) RoundTrip(req *http.Request) (*http.Response, error) {
+	guard := watchGuard{next: d.next, overflowedAt: &d.overflowedAt}
 	if isTrue(req.URL.Query().Get("sendInitialEvents")) {
-		return streamList(watchGuard{d.next}, req, streamingListWait)
+		return streamList(guard, req)
 	}
 	if isTrue(req.URL.Query().Get("watch")) {
-		return watchGuard{d.next}.RoundTrip(req)
+		return guard.RoundTrip(req)
 	}
 	if isStream(req) {
 		return d.next.RoundTrip(req)

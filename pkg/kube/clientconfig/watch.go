@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -20,6 +21,15 @@ const (
 	watchIdleLimit  = 5 * time.Minute
 	// timeoutTolerance allows for a server whose clock runs faster than ours.
 	timeoutTolerance = 2 * time.Second
+)
+
+// An API server closes a watch whose buffer of 10 to 100 events is full, which is common during a large rollout. Listing again
+// would add to its load, and leave the cache outdated for up to a minute. Such a watch is resumed instead, if the server closes
+// it within resumeWindow of its last event and accepts the next one within resumeWindow. That leaves no time to restore etcd.
+const (
+	resumeWindow = 3 * time.Second
+	// minResumedBytes is about one full buffer. A watch that has delivered less was closed for another reason.
+	minResumedBytes = 32 << 10
 )
 
 // ErrWatchStalled ends a watch whose connection is open but delivers nothing.
@@ -36,7 +46,11 @@ type guardedKey struct{}
 //
 // A caller that sets timeoutSeconds, as every informer does, gets an error for a stall or an interruption, and lists again.
 // Other callers see the watch close, and decide whether to resume it.
-type watchGuard struct{ next http.RoundTripper }
+type watchGuard struct {
+	next http.RoundTripper
+	// overflowedAt is when the server last closed a busy watch of this client.
+	overflowedAt *atomic.Pointer[time.Time]
+}
 
 func (g watchGuard) RoundTrip(req *http.Request) (*http.Response, error) {
 	caller := req.Context()
@@ -48,19 +62,22 @@ func (g watchGuard) RoundTrip(req *http.Request) (*http.Response, error) {
 	query := req.URL.Query()
 	seconds := watchTimeoutSeconds(query.Get("timeoutSeconds"))
 	stream := &watchStream{
-		caller: caller, cancel: cancel, path: req.URL.Path,
+		caller: caller, cancel: cancel, path: req.URL.Path, overflowedAt: g.overflowedAt,
 		relists:     query.Has("timeoutSeconds"),
 		earliestEnd: time.Now().Add(time.Duration(seconds)*time.Second - timeoutTolerance),
 	}
 	query.Set("timeoutSeconds", strconv.Itoa(seconds))
 	req.URL.RawQuery = query.Encode()
 
+	sent, streamsList := time.Now(), isTrue(query.Get("sendInitialEvents"))
+	overflowedAt := g.overflowedAt.Load()
+	followsOverflow := stream.relists && !streamsList && overflowedAt != nil && sent.Sub(*overflowedAt) < resumeWindow
 	timer := time.AfterFunc(watchIdleLimit, cancel)
 	resp, err := g.next.RoundTrip(req)
 	stalled := !timer.Stop()
 	if err != nil {
 		cancel()
-		if isTrue(query.Get("sendInitialEvents")) {
+		if streamsList {
 			return nil, err // retrying a streaming list misses nothing
 		}
 		return nil, stream.failure(err, stalled)
@@ -69,6 +86,9 @@ func (g watchGuard) RoundTrip(req *http.Request) (*http.Response, error) {
 		stream.relists = false // the body is a Status, which ends immediately
 	}
 	stream.body, resp.Body = resp.Body, stream
+	if followsOverflow && (resp.StatusCode != http.StatusOK || time.Since(sent) >= resumeWindow) {
+		return nil, errors.Join(errWatchInterrupted, stream.Close())
+	}
 	return resp, nil
 }
 
@@ -82,12 +102,16 @@ func watchTimeoutSeconds(requested string) int {
 
 // watchStream is the response body of a watch. Only time spent in Read counts as idle, so a slow reader is not interrupted.
 type watchStream struct {
-	body        io.ReadCloser
-	caller      context.Context
-	cancel      context.CancelFunc
-	path        string
-	relists     bool
-	earliestEnd time.Time
+	body         io.ReadCloser
+	caller       context.Context
+	cancel       context.CancelFunc
+	path         string
+	relists      bool
+	earliestEnd  time.Time
+	overflowedAt *atomic.Pointer[time.Time]
+	// received counts the bytes read so far. The last of them arrived at receivedAt.
+	received   int
+	receivedAt time.Time
 	// err is repeated, because decoders ignore an error that arrives together with a complete event.
 	err error
 }
@@ -100,8 +124,15 @@ func (s *watchStream) Read(p []byte) (int, error) {
 	n, err := s.body.Read(p)
 	stalled := !timer.Stop()
 	completed := errors.Is(err, io.EOF) && !time.Now().Before(s.earliestEnd)
-	if stalled || (err != nil && !completed) {
+	overflowed := errors.Is(err, io.EOF) && s.received >= minResumedBytes && time.Since(s.receivedAt) < resumeWindow
+	switch {
+	case stalled, err != nil && !completed && !overflowed:
 		err = s.failure(err, stalled)
+	case overflowed && !completed:
+		s.overflowedAt.Store(new(time.Now()))
+	}
+	if n > 0 {
+		s.received, s.receivedAt = s.received+n, time.Now()
 	}
 	s.err = err
 	return n, err

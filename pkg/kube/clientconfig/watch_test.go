@@ -28,7 +28,12 @@ type quietServer struct {
 	// resumeError fails every request that is not a streaming list, and resumeHangs leaves it without a response.
 	resumeError error
 	resumeHangs bool
-	requests    atomic.Int32
+	// resumeDelay and resumeStatus delay and replace the response to such a request.
+	resumeDelay  time.Duration
+	resumeStatus int
+	// busy adds a large event to the streaming list, and applies endAfter only to it.
+	busy     bool
+	requests atomic.Int32
 }
 
 func (s *quietServer) RoundTrip(req *http.Request) (*http.Response, error) {
@@ -38,6 +43,14 @@ func (s *quietServer) RoundTrip(req *http.Request) (*http.Response, error) {
 	case req.URL.Query().Has("sendInitialEvents"):
 		initial = `{"type":"BOOKMARK","object":{"kind":"Secret","apiVersion":"v1",` +
 			`"metadata":{"resourceVersion":"7","annotations":{"k8s.io/initial-events-end":"true"}}}}`
+		if s.busy {
+			initial += `{"type":"ADDED","object":{"kind":"Secret","apiVersion":"v1","metadata":{"name":"a","resourceVersion":"8"},` +
+				`"type":"` + strings.Repeat("x", minResumedBytes) + `"}}`
+		}
+	case s.resumeStatus != 0:
+		return &http.Response{StatusCode: s.resumeStatus, Body: http.NoBody}, nil
+	case s.resumeDelay > 0:
+		<-time.After(s.resumeDelay)
 	case s.resumeError != nil:
 		return nil, s.resumeError
 	case s.resumeHangs:
@@ -48,7 +61,7 @@ func (s *quietServer) RoundTrip(req *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.endAfter > 0 {
+	if s.endAfter > 0 && (!s.busy || initial != "") {
 		timeout = s.endAfter
 	}
 	reader, writer := io.Pipe()
@@ -100,6 +113,13 @@ func TestInformerListsAfterAnInterruption(t *testing.T) {
 		"accepted and closed": {&quietServer{resumeError: io.EOF}, maxWatchTimeout},
 		"refused":             {&quietServer{resumeError: syscall.ECONNREFUSED}, maxWatchTimeout},
 		"no response":         {&quietServer{resumeHangs: true}, maxWatchTimeout + watchIdleLimit},
+
+		"closed after few events":    {&quietServer{endAfter: time.Second}, time.Second},
+		"busy, then closed later":    {&quietServer{busy: true, endAfter: resumeWindow}, resumeWindow},
+		"busy, then reset":           {&quietServer{busy: true, endAfter: time.Second, endWith: syscall.ECONNRESET}, time.Second},
+		"busy, then shut down":       {&quietServer{busy: true, endAfter: time.Second, resumeError: syscall.ECONNREFUSED}, time.Second},
+		"busy, then restarting":      {&quietServer{busy: true, endAfter: time.Second, resumeStatus: http.StatusTooManyRequests}, time.Second},
+		"busy, then held by a proxy": {&quietServer{busy: true, endAfter: time.Second, resumeDelay: time.Minute}, time.Minute + time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -121,6 +141,18 @@ func TestQuietWatchWithoutBookmarksNeedsNoList(t *testing.T) {
 			t.Error("the informer listed again")
 		case <-time.After(24 * time.Hour):
 			assert.InDelta(t, 340, server.requests.Load(), 21)
+		}
+	})
+}
+
+func TestInformerResumesAWatchWhoseBufferOverflowed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := &quietServer{busy: true, endAfter: time.Second}
+		select {
+		case <-server.listAndWatch(t):
+			t.Error("the informer listed again")
+		case <-time.After(time.Minute):
+			assert.EqualValues(t, 2, server.requests.Load())
 		}
 	})
 }
