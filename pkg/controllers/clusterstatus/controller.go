@@ -18,6 +18,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	fleetv1 "github.com/rancher/fleet/pkg/generated/controllers/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/internal/runtime/waitlist"
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/registration"
@@ -46,6 +47,12 @@ const (
 	// Beyond busyRate BundleDeployment events a second, summaries would slow the rollout and soon be outdated. Those without
 	// errors then wait up to maxBacklogDelay.
 	busyRate, busyBurst = 50, 1000
+	// A larger rollout takes longer, and would write each summary more often. The wait therefore grows by rolloutDelayPerCluster
+	// for each waiting summary, up to maxRolloutDelay.
+	rolloutDelayPerCluster, maxRolloutDelay = 100 * time.Millisecond, 5 * time.Minute
+	// quietPerCluster is how long events must stay below busyRate for each waiting summary, so that a short pause of the API
+	// server does not start thousands of writes.
+	quietPerCluster = 2 * time.Millisecond
 )
 
 // Deps is what this controller works with.
@@ -68,6 +75,8 @@ type handler struct {
 	backlogAt atomic.Pointer[time.Time]
 	// due is what there is to tell of each cluster, and when; written is when that was last done.
 	due, written sync.Map
+	// afterJoins and afterRollout have the Clusters whose summaries wait for the end of a backlog of joins, or of a rollout.
+	afterJoins, afterRollout waitlist.List[string]
 }
 
 // news is what waits to be told of a cluster.
@@ -82,6 +91,8 @@ func Register(ctx context.Context, deps Deps) {
 	// A queue of its own keeps BundleDeployment events and timers from running every other Cluster handler.
 	queue := kube.NewQueue(handlerName, workers, time.Second, time.Minute, h.reconcile)
 	h.enqueueAfter = queue.AddAfter
+	go h.afterJoins.Run(ctx, func() bool { return h.observeBacklog(h.Clock.Now()) }, queue.Add)
+	go h.afterRollout.Run(ctx, func() bool { return h.isBusy(h.Clock.Now()) }, queue.Add)
 	// Handlers run only after all caches have synced, and the queue must wait for that too.
 	start := sync.OnceFunc(func() { go queue.Run(ctx) })
 	deps.Clusters.OnChange(ctx, handlerName, func(key string, c *fleet.Cluster) (*fleet.Cluster, error) {
@@ -143,7 +154,7 @@ func (h *handler) reconcile(_ context.Context, key string) error {
 	c, err := h.Clusters.Cache().Get(name.Namespace, name.Name)
 	if err != nil || c.DeletionTimestamp != nil {
 		h.written.Delete(key)
-		h.due.Delete(key)
+		h.stopWaiting(key)
 		return kube.IgnoreNotFound(err)
 	}
 	deployments, err := h.observe(c)
@@ -153,7 +164,7 @@ func (h *handler) reconcile(_ context.Context, key string) error {
 	counted, now := figuresOf(deployments), h.Clock.Now()
 	counted.health = healthOf(c)
 	if !counted.differ(&c.Status, now) {
-		h.due.Delete(key)
+		h.stopWaiting(key)
 		return nil
 	}
 	if rest := h.rest(key, c, counted, now); rest > 0 {
@@ -183,11 +194,13 @@ func (h *handler) rest(key string, c *fleet.Cluster, counted figures, now time.T
 	rest := due.at.Sub(now)
 	joinsSlowly := stage != gather && h.observeBacklog(now)
 	if joinsSlowly && rest <= 0 && -rest < maxBacklogDelay {
-		rest = stage
+		h.afterJoins.Add(key)
+		rest += maxBacklogDelay
 	}
 	failing := counted.health.failed || c.Status.Display.Error || counted.summary.ErrApplied > 0
-	if busyAt := h.busyAt.Load(); rest <= 0 && -rest < maxBacklogDelay && !failing && busyAt != nil && now.Sub(*busyAt) < gather {
-		rest = 2 * gather
+	if limit := h.rolloutDelay(); rest <= 0 && -rest < limit && !failing && h.isBusy(now) {
+		h.afterRollout.Add(key)
+		rest += limit
 	}
 	if last, ok := h.written.Load(key); ok {
 		left := pause - now.Sub(last.(time.Time))
@@ -196,6 +209,24 @@ func (h *handler) rest(key string, c *fleet.Cluster, counted figures, now time.T
 		}
 	}
 	return rest
+}
+
+func (h *handler) stopWaiting(key string) {
+	h.due.Delete(key)
+	h.afterJoins.Remove(key)
+	h.afterRollout.Remove(key)
+}
+
+// rolloutDelay is how long a summary waits at most for a large rollout.
+func (h *handler) rolloutDelay() time.Duration {
+	return min(max(time.Duration(h.afterRollout.Len())*rolloutDelayPerCluster, maxBacklogDelay), maxRolloutDelay)
+}
+
+// isBusy reports whether a large rollout is in progress.
+func (h *handler) isBusy(now time.Time) bool {
+	quiet := max(time.Duration(h.afterRollout.Len())*quietPerCluster, gather)
+	at := h.busyAt.Load()
+	return at != nil && now.Sub(*at) < quiet
 }
 
 // observeBacklog reports whether many agents are waiting to join, or were within backlogDrain.
@@ -214,7 +245,7 @@ func (h *handler) write(key string, c *fleet.Cluster, counted figures, now time.
 	if err != nil {
 		return fmt.Errorf("Cluster %s/%s: %w", c.Namespace, c.Name, err)
 	}
-	h.due.Delete(key)
+	h.stopWaiting(key)
 	h.written.Store(key, now)
 	return nil
 }

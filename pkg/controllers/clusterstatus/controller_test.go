@@ -1,6 +1,7 @@
 package clusterstatus
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -213,13 +214,20 @@ func TestNoInterimSummaryIsWrittenWhileABacklogDrains(t *testing.T) {
 func TestALargeRolloutDelaysSummariesForALimitedTime(t *testing.T) {
 	for name, test := range map[string]struct {
 		busyFor, writtenAfter time.Duration
+		othersWaiting         int
 	}{
-		"until it ends":    {10 * time.Second, 11 * time.Second},
-		"at most a minute": {time.Hour, gather + maxBacklogDelay},
+		"until it ends":    {10 * time.Second, 11 * time.Second, 0},
+		"at most a minute": {time.Hour, gather + maxBacklogDelay, 0},
+		"until a large fleet has been quiet for longer": {10 * time.Second, 14 * time.Second, 1999},
+		"longer in a large fleet":                       {time.Hour, gather + 200*time.Second, 1999},
+		"at most five minutes":                          {time.Hour, gather + maxRolloutDelay, 10000},
 	} {
 		w := newWorld(t)
+		for i := range test.othersWaiting {
+			w.afterRollout.Add(strconv.Itoa(i))
+		}
 		var elapsed time.Duration
-		for ; elapsed < 2*maxBacklogDelay; elapsed += time.Second {
+		for ; elapsed < 2*maxRolloutDelay; elapsed += time.Second {
 			w.clock.SetTime(now.Add(elapsed))
 			for i := 0; elapsed <= test.busyFor && i <= busyBurst; i++ {
 				_, err := w.clusterOf(placeD, "a", &fleet.BundleDeployment{})
@@ -230,6 +238,7 @@ func TestALargeRolloutDelaysSummariesForALimitedTime(t *testing.T) {
 			}
 		}
 		assert.Equal(t, test.writtenAfter, elapsed, name)
+		assert.Equal(t, test.othersWaiting, w.afterRollout.Len(), name)
 	}
 }
 

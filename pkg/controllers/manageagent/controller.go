@@ -16,6 +16,7 @@ import (
 	"github.com/rancher/fleet/pkg/config"
 	"github.com/rancher/fleet/pkg/desired"
 	fleetv1 "github.com/rancher/fleet/pkg/generated/controllers/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/internal/runtime/waitlist"
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/names"
 )
@@ -44,6 +45,8 @@ type handler struct {
 	waves   *table
 	// recent is what was written and is not in the cache yet.
 	recent *kube.Recent[*writtenMark]
+	// throttled has the Clusters whose first Bundle waits for a backlog of joins.
+	throttled waitlist.List[key]
 }
 
 // Register starts the controller with the factories behind deps.
@@ -59,6 +62,7 @@ func Register(ctx context.Context, deps Deps) {
 	deps.Clusters.OnChange(ctx, handlerName, h.generator().OnChange(ctx))
 	kube.Watch(ctx, handlerName+"-bundles", h.clusterOfBundle, kube.Debounced(deps.Clusters, 0), deps.Bundles)
 	deps.Config.Subscribe(handlerName, h.onConfig)
+	go h.resumeThrottled(ctx)
 }
 
 // clustersByBundle indexes Clusters by the name of their agents' bundles.

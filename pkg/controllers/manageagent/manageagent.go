@@ -108,7 +108,7 @@ func (h *handler) observe(_ context.Context, cluster *fleet.Cluster) (in input, 
 		if in.other != nil && isTerminating(in.other, cluster) {
 			return in, desired.Keep // its deletion requeues the Cluster
 		}
-	} else if wait := max(h.throttleDelay(in.facts, in.now), h.cacheDelay(in.facts, in.now)); wait > 0 {
+	} else if wait := max(h.throttle(in.facts, in.now), h.cacheDelay(in.facts, in.now)); wait > 0 {
 		h.Clusters.EnqueueAfter(cluster.Namespace, cluster.Name, wait)
 		return in, desired.Keep
 	}

@@ -1,6 +1,7 @@
 package manageagent
 
 import (
+	"context"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -177,11 +178,8 @@ func canariesOf(cfg config.Config) labels.Selector {
 const (
 	// throttleThreshold is how many requests without an answer are one: fewer are answered before a bundle is written.
 	throttleThreshold = 10
-	// A throttled Bundle is requeued after throttleInterval, or after throttlePerRequest for each unanswered request if that
-	// is longer. maxThrottle limits throttling, counted from the cluster's registration.
-	throttleInterval   = 2 * time.Second
-	throttlePerRequest = 20 * time.Millisecond
-	maxThrottle        = time.Minute
+	// maxThrottle limits throttling, counted from the cluster's registration.
+	maxThrottle = time.Minute
 	// unseenFor is how often a new Bundle is read from the API server while the cache lacks it. The cache can be many seconds
 	// behind while clusters join, and may never show a Bundle that a user deletes meanwhile.
 	unseenFor = 5 * time.Second
@@ -204,18 +202,24 @@ func (h *handler) cacheDelay(f facts, now time.Time) time.Duration {
 	return unseenFor
 }
 
-// throttleDelay is how long a first bundle waits for agents that have no answer yet, 0 where it is written now. A running agent
-// misses nothing until its first upgrade, but its bundle, deployment and statuses are half of what a join costs the hub.
-func (h *handler) throttleDelay(f facts, now time.Time) time.Duration {
+// throttle returns how long a first Bundle waits at most for agents that have no answer yet, or 0 if it is written now. A running
+// agent misses nothing until its first upgrade, but its Bundle, BundleDeployment and statuses are half of what a join costs the hub.
+func (h *handler) throttle(f facts, now time.Time) time.Duration {
+	cluster := key{f.cluster.Namespace, f.cluster.Name}
 	left := registeredAt(f.cluster).Add(maxThrottle).Sub(now)
-	if f.bundle != nil || h.Waiting == nil || left <= 0 {
+	if f.bundle != nil || left <= 0 || !h.hasJoinBacklog() {
+		h.throttled.Remove(cluster)
 		return 0
 	}
-	waiting := h.Waiting()
-	if waiting < throttleThreshold {
-		return 0
-	}
-	return max(throttleInterval, min(time.Duration(waiting)*throttlePerRequest, left))
+	h.throttled.Add(cluster)
+	return left
+}
+
+func (h *handler) hasJoinBacklog() bool { return h.Waiting != nil && h.Waiting() >= throttleThreshold }
+
+// resumeThrottled requeues the throttled Clusters whenever the backlog of joins has ended, until ctx is done.
+func (h *handler) resumeThrottled(ctx context.Context) {
+	h.throttled.Run(ctx, h.hasJoinBacklog, func(cluster key) { h.Clusters.EnqueueAfter(cluster.namespace, cluster.name, 0) })
 }
 
 // registeredAt is when a cluster registered, the beginning of time where nobody says.

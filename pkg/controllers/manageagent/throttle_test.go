@@ -2,6 +2,7 @@ package manageagent
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -21,12 +22,15 @@ func TestAFirstBundleGivesWayToAgentsThatWaitForTheirAnswer(t *testing.T) {
 	assert.Empty(t, calls)
 	after, again := h.clusters.After(workspace, edge)
 	assert.True(t, again, "it is looked at again by itself")
-	assert.Equal(t, throttleInterval, after)
-
-	waiting = 500
-	assert.Equal(t, 10*time.Second, h.throttleDelay(facts{cluster: cluster()}, now), "a long backlog is checked less often")
+	assert.Equal(t, maxThrottle, after)
 
 	waiting = throttleThreshold - 1
+	synctest.Test(t, func(t *testing.T) {
+		go h.resumeThrottled(t.Context())
+		synctest.Wait()
+	})
+	after, again = h.clusters.After(workspace, edge)
+	assert.True(t, again && after == 0, "it is requeued when the backlog ends, but got %s", after)
 	calls, err = h.look(t)
 	require.NoError(t, err)
 	assert.Equal(t, []string{"apply fleet-default/edge"}, calls)
