@@ -38,10 +38,11 @@ func CloneOf(annotations map[string]string) (clone Clone, suspected bool) {
 	if !ok {
 		return Clone{}, false
 	}
-	if json.Unmarshal([]byte(raw), &clone) != nil {
+	var parsed Clone // decoding into the result would allocate it for every Cluster
+	if json.Unmarshal([]byte(raw), &parsed) != nil {
 		return Clone{}, true
 	}
-	return clone, true
+	return parsed, true
 }
 
 // Annotation is the suspicion as the value of names.CloneAnnotation.

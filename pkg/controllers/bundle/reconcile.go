@@ -175,7 +175,11 @@ func (h *handler) plan(s *bundleplan.Snapshot) (bundleplan.Plan, error) {
 			return plan, err
 		}
 		if len(plan.Missing) == 0 {
-			h.state.Update(key, func(state *bundleState) { state.memory, state.unavailable = memory, plan.Rollout.Unavailable })
+			unavailable := plan.Rollout.Unavailable
+			if plan.Rollout.More { // the next batch does not wait for a report
+				unavailable = max(unavailable, len(s.Candidate.Targets))
+			}
+			h.state.Update(key, func(state *bundleState) { state.memory, state.unavailable = memory, unavailable })
 			return plan, nil
 		}
 		for number, clusters := range plan.Missing {
