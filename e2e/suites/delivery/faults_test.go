@@ -187,12 +187,21 @@ func TestLostInputTakesNothingAway(t *testing.T) {
 // X06: what changes in the moment in which all connections break is seen afterwards.
 func TestChangesAtTheMomentOfACutAreSeen(t *testing.T) {
 	b := theBed(t)
-	const name = "cut"
+	const name, cutsPerRestart = "cut", 3
 	b.create(t, newBundle(name, toBoth(), configMap("cm", "start")))
 	b.awaitReady(t, name, 2)
 	uids := map[string]types.UID{one: b.uid(t, one, name), two: b.uid(t, two, name)}
 	rounds := stage.Reduced(t, "cuts at the moment of a change:", 2, 200)
 	for i := range rounds {
+		// Each cut doubles the informers' backoff, up to a minute. New processes start with the shortest one.
+		if i > 0 && i%cutsPerRestart == 0 {
+			b.killAgents(t, one)
+			b.killAgents(t, two)
+			b.restartHub(t)
+			b.change(t, name, valueOf("restarted"))
+			b.awaitValue(t, one, name, "cm", "restarted")
+			b.awaitValue(t, two, name, "cm", "restarted")
+		}
 		value := fmt.Sprintf("v%d", i)
 		cut := make(chan struct{})
 		go func() {
