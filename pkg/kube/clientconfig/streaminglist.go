@@ -12,7 +12,7 @@ import (
 	"github.com/sirupsen/logrus"
 )
 
-// streamingListWait is how long a streaming list may wait for the server, in total, before its final bookmark.
+// streamingListWait is how long a streaming list may wait for the server before its final bookmark.
 const streamingListWait = 10 * time.Second
 
 // streamingListByteCredit is the part of that wait which each byte earns back, so that a large list from a busy server completes

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"sync/atomic"
 	"time"
 
 	"k8s.io/client-go/rest"
@@ -25,13 +24,13 @@ func WithCallTimeout(cfg *rest.Config, d time.Duration) {
 
 // deadline is a round tripper that gives each call a time to end.
 type deadline struct {
-	next         http.RoundTripper
-	after        time.Duration
-	overflowedAt atomic.Pointer[time.Time]
+	next    http.RoundTripper
+	after   time.Duration
+	resumes pendingResumes
 }
 
 func (d *deadline) RoundTrip(req *http.Request) (*http.Response, error) {
-	guard := watchGuard{next: d.next, overflowedAt: &d.overflowedAt}
+	guard := watchGuard{next: d.next, resumes: &d.resumes}
 	if isTrue(req.URL.Query().Get("sendInitialEvents")) {
 		return streamList(guard, req)
 	}

@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"strconv"
-	"sync/atomic"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -23,15 +22,6 @@ const (
 	timeoutTolerance = 2 * time.Second
 )
 
-// An API server closes a watch whose buffer of 10 to 100 events is full, which is common during a large rollout. Listing again
-// would add to its load, and leave the cache outdated for up to a minute. Such a watch is resumed instead, if the server closes
-// it within resumeWindow of its last event and accepts the next one within resumeWindow. That leaves no time to restore etcd.
-const (
-	resumeWindow = 3 * time.Second
-	// minResumedBytes is about one full buffer. A watch that has delivered less was closed for another reason.
-	minResumedBytes = 32 << 10
-)
-
 // ErrWatchStalled ends a watch whose connection is open but delivers nothing.
 var ErrWatchStalled = errors.New("the watch delivered nothing for 5 minutes; check the proxies and load balancers in front of the API server")
 
@@ -45,11 +35,10 @@ type guardedKey struct{}
 // watchGuard is a round tripper for watch requests that ends stalled watches.
 //
 // A caller that sets timeoutSeconds, as every informer does, gets an error for a stall or an interruption, and lists again.
-// Other callers see the watch close, and decide whether to resume it.
+// The exception is a watch that can be resumed within resumeWindow. Other callers see the watch close, and decide whether to resume it.
 type watchGuard struct {
-	next http.RoundTripper
-	// overflowedAt is when the server last closed a busy watch of this client.
-	overflowedAt *atomic.Pointer[time.Time]
+	next    http.RoundTripper
+	resumes *pendingResumes
 }
 
 func (g watchGuard) RoundTrip(req *http.Request) (*http.Response, error) {
@@ -62,16 +51,15 @@ func (g watchGuard) RoundTrip(req *http.Request) (*http.Response, error) {
 	query := req.URL.Query()
 	seconds := watchTimeoutSeconds(query.Get("timeoutSeconds"))
 	stream := &watchStream{
-		caller: caller, cancel: cancel, path: req.URL.Path, overflowedAt: g.overflowedAt,
+		caller: caller, cancel: cancel, collection: collectionOf(req), resumes: g.resumes,
 		relists:     query.Has("timeoutSeconds"),
 		earliestEnd: time.Now().Add(time.Duration(seconds)*time.Second - timeoutTolerance),
 	}
 	query.Set("timeoutSeconds", strconv.Itoa(seconds))
 	req.URL.RawQuery = query.Encode()
 
-	sent, streamsList := time.Now(), isTrue(query.Get("sendInitialEvents"))
-	overflowedAt := g.overflowedAt.Load()
-	followsOverflow := stream.relists && !streamsList && overflowedAt != nil && sent.Sub(*overflowedAt) < resumeWindow
+	streamsList := isTrue(query.Get("sendInitialEvents"))
+	resumeBy, resuming := g.resumes.take(stream.collection)
 	timer := time.AfterFunc(watchIdleLimit, cancel)
 	resp, err := g.next.RoundTrip(req)
 	stalled := !timer.Stop()
@@ -86,7 +74,9 @@ func (g watchGuard) RoundTrip(req *http.Request) (*http.Response, error) {
 		stream.relists = false // the body is a Status, which ends immediately
 	}
 	stream.body, resp.Body = resp.Body, stream
-	if followsOverflow && (resp.StatusCode != http.StatusOK || time.Since(sent) >= resumeWindow) {
+	acceptedInTime := resp.StatusCode == http.StatusOK && time.Now().Before(resumeBy)
+	if resuming && !streamsList && !acceptedInTime {
+		logrus.Debugf("The watch of %s was not resumed in time (status %d)", req.URL.Path, resp.StatusCode)
 		return nil, errors.Join(errWatchInterrupted, stream.Close())
 	}
 	return resp, nil
@@ -102,16 +92,14 @@ func watchTimeoutSeconds(requested string) int {
 
 // watchStream is the response body of a watch. Only time spent in Read counts as idle, so a slow reader is not interrupted.
 type watchStream struct {
-	body         io.ReadCloser
-	caller       context.Context
-	cancel       context.CancelFunc
-	path         string
-	relists      bool
-	earliestEnd  time.Time
-	overflowedAt *atomic.Pointer[time.Time]
-	// received counts the bytes read so far. The last of them arrived at receivedAt.
-	received   int
-	receivedAt time.Time
+	body        io.ReadCloser
+	caller      context.Context
+	cancel      context.CancelFunc
+	collection  collection
+	resumes     *pendingResumes
+	burst       burst
+	relists     bool
+	earliestEnd time.Time
 	// err is repeated, because decoders ignore an error that arrives together with a complete event.
 	err error
 }
@@ -123,32 +111,34 @@ func (s *watchStream) Read(p []byte) (int, error) {
 	timer := time.AfterFunc(watchIdleLimit, s.cancel)
 	n, err := s.body.Read(p)
 	stalled := !timer.Stop()
-	completed := errors.Is(err, io.EOF) && !time.Now().Before(s.earliestEnd)
-	overflowed := errors.Is(err, io.EOF) && s.received >= minResumedBytes && time.Since(s.receivedAt) < resumeWindow
-	switch {
-	case stalled, err != nil && !completed && !overflowed:
+	s.burst.add(n)
+	resumable := errors.Is(err, io.EOF) && s.allowResume()
+	if stalled || (err != nil && !resumable) {
 		err = s.failure(err, stalled)
-	case overflowed && !completed:
-		s.overflowedAt.Store(new(time.Now()))
-	}
-	if n > 0 {
-		s.received, s.receivedAt = s.received+n, time.Now()
 	}
 	s.err = err
 	return n, err
+}
+
+// allowResume reports whether an informer may continue a watch that the server has closed, and sets the deadline if there is one.
+func (s *watchStream) allowResume() bool {
+	if !time.Now().Before(s.earliestEnd) {
+		return true
+	}
+	return s.relists && s.burst.bytes >= minBurstBytes && s.resumes.add(s.collection)
 }
 
 // failure returns the error that the caller gets for a watch that did not complete.
 func (s *watchStream) failure(cause error, stalled bool) error {
 	switch {
 	case stalled:
-		logrus.Warnf("Closing the watch of %s: %v", s.path, ErrWatchStalled)
+		logrus.Warnf("Closing the watch of %s: %v", s.collection.path, ErrWatchStalled)
 		if s.relists {
 			return ErrWatchStalled
 		}
 		return io.EOF
 	case s.relists && s.caller.Err() == nil:
-		logrus.Debugf("The watch of %s was interrupted: %v", s.path, cause)
+		logrus.Debugf("The watch of %s was interrupted: %v", s.collection.path, cause)
 		return errWatchInterrupted
 	}
 	return cause

@@ -45,7 +45,7 @@ func (s *quietServer) RoundTrip(req *http.Request) (*http.Response, error) {
 			`"metadata":{"resourceVersion":"7","annotations":{"k8s.io/initial-events-end":"true"}}}}`
 		if s.busy {
 			initial += `{"type":"ADDED","object":{"kind":"Secret","apiVersion":"v1","metadata":{"name":"a","resourceVersion":"8"},` +
-				`"type":"` + strings.Repeat("x", minResumedBytes) + `"}}`
+				`"type":"` + strings.Repeat("x", minBurstBytes) + `"}}`
 		}
 	case s.resumeStatus != 0:
 		return &http.Response{StatusCode: s.resumeStatus, Body: http.NoBody}, nil
