@@ -15,6 +15,9 @@ func (k Key) Read() bool {
 // Leases are heartbeats and leader elections.
 func Leases(k Key) bool { return k.Group == "coordination.k8s.io" && k.Resource == "leases" }
 
+// Readiness matches the controller's periodic check of the API server.
+func Readiness(k Key) bool { return k.Path == "/readyz" }
+
 // Events of both API groups.
 func Events(k Key) bool {
 	return k.Resource == "events" && (k.Group == "" || k.Group == "events.k8s.io")

@@ -28,7 +28,7 @@ func (b *bed) imported(t *testing.T, p place, name, reason string) *fleet.Cluste
 // observation window.
 func quiet(t *testing.T, cluster *stage.Cluster, what string, and ...func(count.Key) bool) {
 	t.Helper()
-	counted := append([]func(count.Key) bool{count.By("fleet-controller"), func(k count.Key) bool { return !count.Leases(k) }}, and...)
+	counted := append([]func(count.Key) bool{count.By("fleet-controller"), func(k count.Key) bool { return !count.Leases(k) && !count.Readiness(k) }}, and...)
 	stage.AwaitQuiet(t, patience, cluster, counted...)
 	before, err := cluster.Requests()
 	require.NoError(t, err)
