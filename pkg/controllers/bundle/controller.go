@@ -103,7 +103,7 @@ type handler struct {
 type bundleState struct {
 	memory          bundleplan.Memory
 	clusters        int       // how many it targets
-	unavailable     int       // how many of them were not ready in the last plan; all, while batches remain to be created
+	expectedReports int       // how many of them were not ready in the last plan; all, while batches remain to be created
 	statusWrittenAt time.Time // spaces out status writes during a rollout
 	queuedSince     time.Time // when it began to wait in the write queue
 	staleReads      int       // consecutive reconciles that found the cache stale

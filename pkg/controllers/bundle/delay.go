@@ -16,9 +16,9 @@ const (
 	maxUrgentDelay = 3 * time.Second
 	maxReportDelay = 30 * time.Second
 
-	changeDelayPerCluster     = 300 * time.Microsecond
-	reportDelayPerCluster     = 5 * time.Millisecond
-	reportDelayPerUnavailable = 3 * time.Millisecond
+	changeDelayPerCluster  = 300 * time.Microsecond
+	reportDelayPerCluster  = 5 * time.Millisecond
+	reportDelayPerExpected = 3 * time.Millisecond
 )
 
 // changeDelay is how long changes to the Clusters and other inputs of a Bundle are collected.
@@ -34,7 +34,7 @@ func (s bundleState) urgentReportDelay() time.Duration {
 // reportDelay is longer while thousands of other reports are expected, unless the report is a failure.
 func (s bundleState) reportDelay(bd *fleet.BundleDeployment) time.Duration {
 	urgent := s.urgentReportDelay()
-	bulk := min(time.Duration(s.unavailable)*reportDelayPerUnavailable, maxReportDelay)
+	bulk := min(time.Duration(s.expectedReports)*reportDelayPerExpected, maxReportDelay)
 	if bulk <= urgent || bdstatus.Of(bd, bdstatus.Target{}).Phase == bdstatus.Failed {
 		return urgent
 	}

@@ -20,10 +20,10 @@ func TestDelaysGrowWithTheFleetExceptForFailures(t *testing.T) {
 		state                   bundleState
 		change, report, failure time.Duration
 	}{
-		"small fleet":             {bundleState{clusters: 10, unavailable: 10}, 53 * ms, 100 * ms, 100 * ms},
-		"canary of a large fleet": {bundleState{clusters: 5000, unavailable: 1}, 1550 * ms, maxUrgentDelay, maxUrgentDelay},
-		"wave of a large fleet":   {bundleState{clusters: 5000, unavailable: 2000}, 1550 * ms, 6 * time.Second, maxUrgentDelay},
-		"limits":                  {bundleState{clusters: 50000, unavailable: 50000}, maxUrgentDelay, maxReportDelay, maxUrgentDelay},
+		"small fleet":             {bundleState{clusters: 10, expectedReports: 10}, 53 * ms, 100 * ms, 100 * ms},
+		"canary of a large fleet": {bundleState{clusters: 5000, expectedReports: 1}, 1550 * ms, maxUrgentDelay, maxUrgentDelay},
+		"wave of a large fleet":   {bundleState{clusters: 5000, expectedReports: 2000}, 1550 * ms, 6 * time.Second, maxUrgentDelay},
+		"limits":                  {bundleState{clusters: 50000, expectedReports: 50000}, maxUrgentDelay, maxReportDelay, maxUrgentDelay},
 	} {
 		t.Run(name, func(t *testing.T) {
 			require.Equal(t, tc.change, tc.state.changeDelay())
@@ -43,6 +43,6 @@ func TestLargeBatchIsFollowedByANewObservation(t *testing.T) {
 	w.mustLook()
 
 	require.Equal(t, maxCreated, w.status().NewlyCreated)
-	require.Equal(t, maxCreated, w.h.stateOf(workspace, app).unavailable)
+	require.Equal(t, maxCreated, w.h.stateOf(workspace, app).expectedReports)
 	require.True(t, w.woken())
 }

@@ -175,11 +175,11 @@ func (h *handler) plan(s *bundleplan.Snapshot) (bundleplan.Plan, error) {
 			return plan, err
 		}
 		if len(plan.Missing) == 0 {
-			unavailable := plan.Rollout.Unavailable
+			expected := plan.Rollout.Unavailable
 			if plan.Rollout.More { // the next batch does not wait for a report
-				unavailable = max(unavailable, len(s.Candidate.Targets))
+				expected = len(s.Candidate.Targets)
 			}
-			h.state.Update(key, func(state *bundleState) { state.memory, state.unavailable = memory, unavailable })
+			h.state.Update(key, func(state *bundleState) { state.memory, state.expectedReports = memory, expected })
 			return plan, nil
 		}
 		for number, clusters := range plan.Missing {
