@@ -27,9 +27,9 @@ var bookmarkMarkers = [][]byte{[]byte(`{"type":"BOOKMARK"`), []byte("\x0a\x08BOO
 
 // streamList sends a watch with sendInitialEvents. An informer waits forever for the bookmark that ends those events, which
 // some proxies drop. Only time spent waiting counts, so a large list that is slow to decode is not interrupted.
-func streamList(next http.RoundTripper, req *http.Request) (*http.Response, error) {
+func streamList(next watchGuard, req *http.Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancel(req.Context())
-	stream := &listStream{path: req.URL.Path, remaining: streamingListWait, cancel: cancel}
+	stream := &listStream{collection: collectionOf(req), resumes: next.resumes, remaining: streamingListWait, cancel: cancel}
 	var resp *http.Response
 	var err error
 	expired := stream.await(func() { resp, err = next.RoundTrip(req.WithContext(ctx)) })
@@ -49,10 +49,11 @@ func streamList(next http.RoundTripper, req *http.Request) (*http.Response, erro
 
 // listStream is the response body of a streaming list.
 type listStream struct {
-	body      io.ReadCloser
-	path      string
-	remaining time.Duration
-	cancel    context.CancelFunc
+	body       io.ReadCloser
+	collection collection
+	resumes    *pendingResumes
+	remaining  time.Duration
+	cancel     context.CancelFunc
 	// tail is the end of the previous read, in which a marker may start.
 	tail   []byte
 	synced bool
@@ -67,7 +68,7 @@ func (s *listStream) await(wait func()) (expired bool) {
 	if timer.Stop() {
 		return false
 	}
-	logrus.Warnf("Streaming list of %s: %v; a proxy may drop bookmark events. Falling back to a plain list", s.path, errNoBookmark)
+	logrus.Warnf("Streaming list of %s: %v; a proxy may drop bookmark events. Falling back to a plain list", s.collection.path, errNoBookmark)
 	return true
 }
 
@@ -86,7 +87,8 @@ func (s *listStream) Read(p []byte) (n int, err error) {
 		s.tail = slices.Delete(s.tail, 0, extra)
 	}
 	if !s.synced && errors.Is(err, io.EOF) {
-		return n, errNoBookmark // the informer would repeat the streaming list without a delay
+		s.resumes.take(s.collection) // the next watch follows a plain list, so it has no deadline
+		return n, errNoBookmark      // the informer would repeat the streaming list without a delay
 	}
 	return n, err
 }

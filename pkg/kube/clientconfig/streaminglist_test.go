@@ -80,3 +80,27 @@ func TestStreamingListFailsWithoutItsBookmark(t *testing.T) {
 		})
 	}
 }
+
+// closingServer ends each response after a burst of data.
+type closingServer struct{}
+
+func (closingServer) RoundTrip(*http.Request) (*http.Response, error) {
+	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(strings.Repeat("x", minBurstBytes)))}, nil
+}
+
+func TestWatchAfterAnIncompleteStreamingListHasNoDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const url = "/api/v1/secrets?watch=true&timeoutSeconds=200"
+		transport := &deadline{next: closingServer{}}
+		list, err := transport.RoundTrip(httptest.NewRequest(http.MethodGet, url+"&sendInitialEvents=true", nil))
+		require.NoError(t, err)
+		_, err = io.ReadAll(list.Body)
+		require.ErrorIs(t, err, errNoBookmark)
+		require.NoError(t, list.Body.Close())
+
+		<-time.After(2 * resumeWindow) // the plain list
+		next, err := transport.RoundTrip(httptest.NewRequest(http.MethodGet, url, nil))
+		require.NoError(t, err)
+		require.NoError(t, next.Body.Close())
+	})
+}
