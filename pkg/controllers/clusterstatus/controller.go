@@ -45,8 +45,8 @@ const (
 	// backlogDrain is how long that continues afterwards, because the agents' first reports and Bundles only follow then.
 	backlogDrain = 15 * time.Second
 	// Beyond busyRate BundleDeployment events a second, summaries would slow the rollout and soon be outdated. Those without
-	// errors then wait up to maxBacklogDelay.
-	busyRate, busyBurst = 50, 1000
+	// errors then wait up to maxBacklogDelay. The rate is low, because an overloaded hub delivers few events and can least afford the writes.
+	busyRate, busyBurst = 10, 1000
 	// A larger rollout takes longer, and would write each summary more often. The wait therefore grows by rolloutDelayPerCluster
 	// for each waiting summary, up to maxRolloutDelay.
 	rolloutDelayPerCluster, maxRolloutDelay = 100 * time.Millisecond, 5 * time.Minute

@@ -242,6 +242,18 @@ func TestALargeRolloutDelaysSummariesForALimitedTime(t *testing.T) {
 	}
 }
 
+func TestARolloutThatSlowsDownStillDelaysSummaries(t *testing.T) {
+	const eventsPerSecond = 20
+	w := newWorld(t)
+	for event := -busyBurst; event < 30*eventsPerSecond; event++ {
+		w.clock.SetTime(now.Add(time.Duration(max(event, 0)) * time.Second / eventsPerSecond))
+		_, err := w.clusterOf(placeD, "a", &fleet.BundleDeployment{})
+		require.NoError(t, err)
+		w.look(t)
+	}
+	assert.Empty(t, w.clusters.Writes())
+}
+
 // What lasts a moment is not written: neither that an agent has not reported which just does, nor that it has no bundle
 // which is just made for it.
 func TestAClusterThatJoinsIsToldOfOnce(t *testing.T) {
