@@ -135,6 +135,8 @@ func (v *view) afterStep() Step {
 		return step
 	case v.suspected():
 		return fromCondition(StepAfter, connected, Failed)
+	case registration.IsReconnecting(v.Cluster):
+		return fromCondition(StepAfter, connected, Waits)
 	case v.Cluster.Status.Agent.SyncError != "":
 		return Step{Step: StepAfter, State: Failed, Reason: reasonNotSynced, Detail: v.Cluster.Status.Agent.SyncError}
 	case isFalse(upgraded):

@@ -9,6 +9,7 @@ import (
 	"github.com/rancher/fleet/e2e/stage"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/registration"
 )
 
 // contacts has the history of each Cluster's AgentConnected condition. Its transition time reveals an offline period between
@@ -22,7 +23,7 @@ type contact struct {
 
 func (c contacts) observe(cluster *fleet.Cluster) (connected bool) {
 	condition := conditions.GetCondition(cluster.Status.Conditions, fleet.ClusterConditionAgentConnected)
-	connected = conditions.IsTrue(cluster.Status.Conditions, fleet.ClusterConditionAgentConnected)
+	connected = conditions.IsTrue(cluster.Status.Conditions, fleet.ClusterConditionAgentConnected) && !registration.IsReconnecting(cluster)
 	switch known, ok := c[cluster.Name]; {
 	case !ok && connected:
 		c[cluster.Name] = contact{transition: condition.LastTransitionTime}

@@ -26,6 +26,11 @@ func (s bundleState) changeDelay() time.Duration {
 	return min(soon+time.Duration(s.clusters)*changeDelayPerCluster, maxUrgentDelay)
 }
 
+// reconnectDelay is how long Clusters that start or stop reconnecting are collected. Many do so at once, while the hub is busy.
+func (s bundleState) reconnectDelay() time.Duration {
+	return min(soon+time.Duration(s.clusters)*reportDelayPerCluster, maxReportDelay)
+}
+
 // urgentReportDelay is how long reports are collected if the rollout may have to act on one of them.
 func (s bundleState) urgentReportDelay() time.Duration {
 	return min(soon+time.Duration(s.clusters)*reportDelayPerCluster, maxUrgentDelay)

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
 )
 
 func TestDelaysGrowWithTheFleetExceptForFailures(t *testing.T) {
@@ -44,5 +45,21 @@ func TestLargeBatchIsFollowedByANewObservation(t *testing.T) {
 
 	require.Equal(t, maxCreated, w.status().NewlyCreated)
 	require.Equal(t, maxCreated, w.h.stateOf(workspace, app).expectedReports)
+	require.True(t, w.woken())
+}
+
+func TestAReconnectingClusterRequeuesItsBundles(t *testing.T) {
+	w := newWorld(t)
+	w.addCluster("c", prod)
+	w.bundles.Add(newBundle())
+	w.mustLook()
+	w.woken()
+	connected := w.clusters.Live(workspace, "c")
+	reconnecting := connected.DeepCopy()
+	conditions.SetCondition(&reconnecting.Status.Conditions, "AgentConnected", "True", "Reconnecting", "", time.Now())
+
+	w.h.onCluster(reconnecting, reconnecting)
+	require.False(t, w.woken())
+	w.h.onCluster(reconnecting, connected)
 	require.True(t, w.woken())
 }

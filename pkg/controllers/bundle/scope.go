@@ -1,6 +1,8 @@
 package bundle
 
 import (
+	"time"
+
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/labels"
@@ -50,6 +52,11 @@ func (h *handler) wakeBundlesOf(c *fleet.Cluster) {
 			h.wakeIndexed(hub.BundlesByChoice, namespace+hub.ByName+display)
 		}
 	}
+	h.enqueueDeployedTo(c, bundleState.changeDelay)
+}
+
+// enqueueDeployedTo requeues the Bundles that have a BundleDeployment for the cluster.
+func (h *handler) enqueueDeployedTo(c *fleet.Cluster, delay func(bundleState) time.Duration) {
 	if c.Status.Namespace == "" {
 		return
 	}
@@ -59,7 +66,7 @@ func (h *handler) wakeBundlesOf(c *fleet.Cluster) {
 	}
 	for _, bd := range deployments {
 		if namespace, name := hub.BundleOf(bd); namespace != "" {
-			h.enqueueChanged(namespace, name)
+			h.waker.Wake(namespace, name, delay(h.stateOf(namespace, name)))
 		}
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/policy"
+	"github.com/rancher/fleet/pkg/registration"
 )
 
 func (h *handler) watch(ctx context.Context) {
@@ -78,6 +79,9 @@ func (h *handler) onDeployment(before, now *fleet.BundleDeployment) {
 // options and rollouts rest on.
 func (h *handler) onCluster(before, now *fleet.Cluster) {
 	if before != nil && now != nil && sameForBundles(before, now) {
+		if registration.IsReconnecting(before) != registration.IsReconnecting(now) {
+			h.enqueueDeployedTo(now, bundleState.reconnectDelay)
+		}
 		return
 	}
 	h.wakeBundlesOf(before)

@@ -35,6 +35,11 @@ func report(status *fleet.ClusterStatus, e evidence, v verdict) {
 			set(fleet.ClusterConditionAgentConnected, metav1.ConditionTrue, reasonConnected, "")
 		}
 		registration.CheckedIn(status)
+	case reconnecting:
+		if have := conditions.GetCondition(status.Conditions, fleet.ClusterConditionAgentConnected); have != nil && have.Reason == reasonConnected {
+			set(fleet.ClusterConditionAgentConnected, metav1.ConditionTrue, registration.ReasonReconnecting,
+				fmt.Sprintf("%s; many agents are reconnecting, so the hub waits %.0f more minutes", silence(e.pulse), e.pulse.extension.Minutes()))
+		}
 	case silent:
 		// Since when stands in the message that was written first; a hub that restarted knows less.
 		have := conditions.GetCondition(status.Conditions, fleet.ClusterConditionAgentConnected)

@@ -70,5 +70,8 @@ func (h *handler) seePastTheCache(e *evidence) (known bool, err error) {
 	}
 	e.now = h.Clock.Now()
 	e.pulse, known = h.tracker.observeRead(e.cluster.Status.Namespace, renewed, e.now)
+	if e.contact() == silent {
+		e.pulse.extension = h.tracker.graceExtension(e.cluster.Status.Namespace, e.now)
+	}
 	return known, nil
 }

@@ -17,6 +17,8 @@ const (
 	connected
 	// silent: none was, though the hub would have seen one.
 	silent
+	// reconnecting: none was, but the grace period is extended because many other agents are reconnecting.
+	reconnecting
 )
 
 // pulse is one agent's heartbeat as the hub saw it.
@@ -32,6 +34,8 @@ type pulse struct {
 	touch process.Connectivity
 	// round grows with each request for a new judgement.
 	round int
+	// extension is added to the grace period.
+	extension time.Duration
 }
 
 // contact judges a pulse at a time.
@@ -41,6 +45,8 @@ func (p pulse) contact(now time.Time, grace time.Duration) contact {
 		return connected
 	case p.touch.Lost || now.Sub(p.counted()) < grace:
 		return unknown
+	case now.Sub(p.counted()) < grace+p.extension:
+		return reconnecting
 	default:
 		return silent
 	}
@@ -55,11 +61,12 @@ func (p pulse) counted() time.Time {
 }
 
 // ends is when the contact will change if no renewal comes.
-func (p pulse) ends(grace time.Duration) time.Time { return p.counted().Add(grace) }
+func (p pulse) ends(grace time.Duration) time.Time { return p.counted().Add(grace + p.extension) }
 
 // entry is a pulse and what was last made of it.
 type entry struct {
 	pulse
+	grace time.Duration
 	// read is the renewal that was read past the cache last, zero for none; the cache is still to show it.
 	read     time.Time
 	reported contact
@@ -81,11 +88,14 @@ type tracker struct {
 	turns   map[string][]turn
 	// suspected are the clusters of which two agents seem to use the one credential.
 	suspected map[string]bool
+	// lateHeartbeats has the time of each agent's last late heartbeat.
+	lateHeartbeats map[string]time.Time
 }
 
 func newTracker(now time.Time, presence *process.APIMonitor) *tracker {
 	return &tracker{
 		started: now, presence: presence, entries: map[string]*entry{}, turns: map[string][]turn{}, suspected: map[string]bool{},
+		lateHeartbeats: map[string]time.Time{},
 	}
 }
 
@@ -103,9 +113,9 @@ func (t *tracker) observe(key, holder string, renewed, created, now time.Time, g
 			e.seen = now // it was made and renewed since the hub started
 		}
 	} else if !renewed.Equal(e.renewed) && !renewed.Equal(e.read) {
-		e.seen = now
+		t.recordHeartbeat(key, e, now)
 	}
-	e.turns = t.turns[key]
+	e.turns, e.grace = t.turns[key], grace
 	e.holder, e.renewed, e.touch = holder, renewed, t.presence.At(now)
 	due := !e.next.IsZero() && !now.Before(e.next)
 	return e.pulse, !e.judged || due || e.holder != e.holderAt || e.contact(now, grace) != e.reported
@@ -129,7 +139,8 @@ func (t *tracker) observeRead(key string, renewed, now time.Time) (p pulse, know
 		return pulse{}, false
 	}
 	if !renewed.Equal(e.renewed) && !renewed.Equal(e.read) {
-		e.seen, e.read = now, renewed
+		t.recordHeartbeat(key, e, now)
+		e.read = renewed
 	}
 	e.touch = t.presence.At(now)
 	return e.pulse, true
@@ -186,4 +197,5 @@ func (t *tracker) forget(key string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.entries, key)
+	delete(t.lateHeartbeats, key)
 }

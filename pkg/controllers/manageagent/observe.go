@@ -89,7 +89,7 @@ func unavailableReason(c *fleet.Cluster) string {
 		return "waiting: the cluster is paused (spec.paused)"
 	case held:
 		return "waiting: the cluster is on hold; see the AgentConnected condition for the cause and the fix"
-	case !conditions.IsTrue(c.Status.Conditions, fleet.ClusterConditionAgentConnected):
+	case !conditions.IsTrue(c.Status.Conditions, fleet.ClusterConditionAgentConnected), registration.IsReconnecting(c):
 		return "waiting for the agent to connect"
 	}
 	return ""

@@ -14,6 +14,7 @@ import (
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/internal/status/bdstatus"
+	"github.com/rancher/fleet/pkg/registration"
 	"github.com/rancher/fleet/pkg/target"
 )
 
@@ -36,8 +37,9 @@ func newCluster(p *target.Placement, bundlePaused bool) *cluster {
 	c.released = bd != nil && bd.Spec.DeploymentID == p.DeploymentID
 	c.applied = c.released && bd.Status.AppliedDeploymentID == p.DeploymentID
 	paused := bundlePaused || p.Cluster.Spec.Paused || bd != nil && bd.Spec.Paused
-	c.ready = c.state.ReadyOn(p.DeploymentID) && !paused && !p.Offline
-	c.excused = p.Offline || p.Cluster.Spec.Paused || !c.ready && c.applied && bdstatus.Available(bd)
+	unreachable := p.Offline || registration.IsReconnecting(p.Cluster)
+	c.ready = c.state.ReadyOn(p.DeploymentID) && !paused && !unreachable
+	c.excused = unreachable || p.Cluster.Spec.Paused || !c.ready && c.applied && bdstatus.Available(bd)
 	return c
 }
 

@@ -253,6 +253,7 @@ func TestWhatCountsAsFailure(t *testing.T) {
 		"paused cluster": {func(f *fixture) { f.at("c1").Cluster.Spec.Paused = true }, never, ""},
 		"paused bundle":  {func(f *fixture) { f.Bundle.Spec.Paused = true }, never, ""},
 		"restarted hub":  {func(f *fixture) { f.Resumed = f.Now.Add(2 * time.Minute) }, 3, ""},
+		"reconnecting":   {func(f *fixture) { f.markReconnecting("c1") }, never, ""},
 		"possibly offline": {func(f *fixture) {
 			conditions.SetCondition(&f.at("c1").Cluster.Status.Conditions, "AgentConnected", "True", "", "", f.Now)
 		}, 4, ""},
@@ -271,6 +272,19 @@ func TestWhatCountsAsFailure(t *testing.T) {
 			assert.Contains(t, f.Failure, test.contains)
 		})
 	}
+}
+
+func (f *fixture) markReconnecting(name string) {
+	conditions.SetCondition(&f.at(name).Cluster.Status.Conditions, "AgentConnected", "True", "Reconnecting", "", f.Now)
+}
+
+func TestReconnectingCanaryDoesNotPassItsSoak(t *testing.T) {
+	f := newFixture(t, soakOnly, "c1", "p1")
+	f.expect(0, "Progressing", "c1")
+	f.report(true, "c1")
+	f.expect(0, "Soaking", "c1")
+	f.markReconnecting("c1")
+	f.expect(time.Hour, "Progressing", "c1")
 }
 
 func TestPersistentErrorFailsWithoutADeadline(t *testing.T) {
