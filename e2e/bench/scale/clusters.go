@@ -23,14 +23,14 @@ type contact struct {
 
 func (c contacts) observe(cluster *fleet.Cluster) (connected bool) {
 	condition := conditions.GetCondition(cluster.Status.Conditions, fleet.ClusterConditionAgentConnected)
-	connected = conditions.IsTrue(cluster.Status.Conditions, fleet.ClusterConditionAgentConnected) && !registration.IsReconnecting(cluster)
+	connected = conditions.IsTrue(cluster.Status.Conditions, fleet.ClusterConditionAgentConnected)
 	switch known, ok := c[cluster.Name]; {
 	case !ok && connected:
 		c[cluster.Name] = contact{transition: condition.LastTransitionTime}
 	case ok && (!connected || known.transition != condition.LastTransitionTime):
 		c[cluster.Name] = contact{wasOffline: true}
 	}
-	return connected
+	return connected && !registration.IsReconnecting(cluster)
 }
 
 func (c contacts) offline() (n int) {
