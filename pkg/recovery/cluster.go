@@ -26,7 +26,7 @@ const (
 func IsConnected(c *fleet.Cluster) bool {
 	valid := conditions.GetCondition(c.Status.Conditions, fleet.ClusterConditionCredentialValid)
 	// A restored status can still show the connection to the old hub, whose check-in predates this object.
-	return conditions.IsTrue(c.Status.Conditions, fleet.ClusterConditionAgentConnected) &&
+	return conditions.IsTrue(c.Status.Conditions, fleet.ClusterConditionAgentConnected) && !registration.IsReconnecting(c) &&
 		(valid == nil || valid.Status != corev1.ConditionFalse) && !hasRestoredStatus(c)
 }
 
