@@ -95,6 +95,14 @@ func TestHelmItselfFollowsNoReference(t *testing.T) {
 		require.NoError(t, err)
 		assert.EqualValues(t, 1, asked.Swap(0), step)
 	}
+
+	// The worker that runs templates gets no schemas. A chart without templates is rendered in this process, with its schema.
+	job.Files = []content.File{
+		file("Chart.yaml", "apiVersion: v2\nname: app\nversion: 1.0.0\n"), file("values.schema.json", `{"$ref":"`+server.URL+`"}`),
+	}
+	_, err = Render(t.Context(), RenderInput{Job: job})
+	require.NoError(t, err)
+	assert.EqualValues(t, 1, asked.Swap(0), "without templates")
 }
 
 func TestReferencesComeToAnEnd(t *testing.T) {

@@ -651,8 +651,16 @@
   find: 'if s.pending > 0 || lacksEvidence {'
   replace: 'if s.pending > 0 || lacksEvidence && false {'
   package: ./pkg/controllers/bundle
-  run: '^TestRolloutModel$'
+  run: '^TestRolloutModelRegressions$/^the_only_canary_is_paused$'
   says: 'rule 2:'
+
+- name: a reconnecting canary passes no soak
+  rule: 2
+  file: pkg/internal/rollout/stages/stage.go
+  find: 'p.Offline || registration.IsReconnecting(p.Cluster)'
+  replace: 'p.Offline || registration.IsReconnecting(p.Cluster) && false'
+  package: ./pkg/internal/rollout/stages
+  run: '^TestReconnectingCanaryDoesNotPassItsSoak$'
 
 - name: 'model: a key rotation is no new version'
   rule: 3
@@ -678,7 +686,7 @@
   find: 'case failed && !c.attempted()'
   replace: 'case false && !c.attempted()'
   package: ./pkg/controllers/bundle
-  run: '^TestRolloutModel$'
+  run: '^TestRolloutModelRegressions$/^a_canary_has_not_applied_the_version_that_fails$'
   says: 'rule 5:'
 
 - name: 'model: an agent reads the hub before it applies a new version'

@@ -307,6 +307,14 @@ func TestRolloutModelRegressions(t *testing.T) {
 				{"back up", "", 0}, {"good commit", "", 0}, {"finish rollout", "", 0}, {restoreInPlace, "", 17}, {"bad commit", "", 0}, {"wait", "", 90},
 			},
 		},
+		"the only canary is paused": {
+			scenario{twoClusters: true}, []event{{"pause cluster", "canary", 0}, {"good commit", "", 0}, {"wait", "", 90}},
+		},
+		"a canary has not applied the version that fails": {
+			scenario{}, []event{
+				{"bad commit", "", 0}, {"wait", "", 30}, {"freeze", "prod2", 0}, {"change partition", "prod2", 0}, {"wait", "", 30},
+			},
+		},
 		"a rename follows a rollback": {
 			scenario{autoRollback: true, approval: true}, []event{{"bad commit", "", 0}, {"wait", "", 90}, {"rename", "", 0}, {"wait", "", 90}},
 		},
