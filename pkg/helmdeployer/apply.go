@@ -28,6 +28,7 @@ func (op *operation) act(chosen decision, unlock func()) (deployed *release.Rele
 		return op.records.Newest(), op.d.setOrigin(op.ctx, op.records, op.owner, op.job.Origin)
 	}
 	op.config.Releases.MaxHistory = op.maxHistory()
+	defer keepFailedRevisions(op.config.Releases, op.records).deletePostponed()
 	before, err := op.snapshot()
 	if err == nil {
 		err = runSteps(op.excludeFromPruning, op.preparePodSecurity)

@@ -108,6 +108,9 @@ func (r *Records) add(secret *corev1.Secret) error {
 	return nil
 }
 
+// HasRoomForRevision reports whether the history, as it was read, stays within its size limit with one more revision of any size.
+func (r *Records) HasRoomForRevision() bool { return r.size+maxUnpacked <= maxHistory }
+
 // Lost is the error of a write that came too late, after which nothing of the operation may be believed.
 func (r *Records) Lost() error { return r.lost }
 
