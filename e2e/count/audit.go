@@ -15,6 +15,7 @@ import (
 
 // auditEvent has the few fields of an audit log's line that are counted.
 type auditEvent struct {
+	ID         string    `json:"auditID"`
 	Stage      string    `json:"stage"`
 	Verb       string    `json:"verb"`
 	RequestURI string    `json:"requestURI"`
@@ -56,10 +57,12 @@ type AuditLog struct {
 	path   string
 	offset int64
 	lines  int
+	// watches has the audit IDs of the watches so far.
+	watches map[string]bool
 }
 
 // NewAuditLog reads from the beginning. The file may come later.
-func NewAuditLog(path string) *AuditLog { return &AuditLog{path: path} }
+func NewAuditLog(path string) *AuditLog { return &AuditLog{path: path, watches: map[string]bool{}} }
 
 // Read visits all requests that were answered since the last call, in the order of their answers. A last line that is
 // still being written is left for the next call.
@@ -86,10 +89,20 @@ func (l *AuditLog) Read(visit func(Entry)) error {
 			return fmt.Errorf("audit log %s, line %d: %w", l.path, l.lines+1, err)
 		}
 		l.offset, l.lines = l.offset+int64(len(line)), l.lines+1
-		if event.counts() {
+		if event.counts() && !l.isRepeated(&event) {
 			visit(event.entry())
 		}
 	}
+}
+
+// isRepeated reports whether the event is of a watch that was already visited. Kubernetes 1.30 logs the start of each twice.
+func (l *AuditLog) isRepeated(event *auditEvent) bool {
+	if event.Verb != "watch" || event.ID == "" {
+		return false
+	}
+	repeated := l.watches[event.ID]
+	l.watches[event.ID] = true
+	return repeated
 }
 
 // Tally counts the requests in an API server's audit log: each once, when it is answered, a watch when it starts. It reads

@@ -95,6 +95,18 @@ func TestAuditLogIsCountedOncePerRequest(t *testing.T) {
 	require.Error(t, err)
 }
 
+func TestAWatchWhoseStartIsLoggedTwiceCountsOnce(t *testing.T) {
+	log := filepath.Join(t.TempDir(), "audit.jsonl")
+	require.NoError(t, os.WriteFile(log, []byte(`{"auditID":"a","stage":"ResponseStarted","verb":"watch"}
+{"auditID":"a","stage":"ResponseComplete","verb":"watch"}
+{"auditID":"a","stage":"ResponseStarted","verb":"watch"}
+{"auditID":"b","stage":"ResponseStarted","verb":"watch"}
+`), 0o600))
+	counts, err := NewTally(log).Counts()
+	require.NoError(t, err)
+	require.Equal(t, 2, counts.Total())
+}
+
 func TestAuditLogIsReadOnWhereItWasLeft(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "audit.jsonl")
 	log := NewAuditLog(path)

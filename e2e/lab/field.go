@@ -34,6 +34,9 @@ plugins:
 // WithFieldProfile sets Options.FieldProfile.
 func WithFieldProfile() Option { return func(o *Options) { o.FieldProfile = true } }
 
+// HasFieldProfile reports whether the control plane was started with Options.FieldProfile.
+func (c *ControlPlane) HasFieldProfile() bool { return c.state.FieldProfile }
+
 // build returns the binaries that the options select, and builds the missing ones.
 func (o Options) build(ctx context.Context) (Binaries, error) {
 	if !o.FieldProfile {

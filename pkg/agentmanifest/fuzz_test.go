@@ -19,12 +19,25 @@ func checkProblem(t *testing.T, err error) {
 	require.Contains(t, err.Error(), "spec.")
 }
 
+// hasOutsideEnvValues reports whether the text is in a field that an error may quote, such as the name of a variable.
+func hasOutsideEnvValues(t *testing.T, options fleet.AgentOptions, text string) bool {
+	t.Helper()
+	public := options.DeepCopy()
+	for i := range public.EnvVars {
+		public.EnvVars[i].Value = ""
+	}
+	encoded, err := json.Marshal(public)
+	require.NoError(t, err)
+	return strings.Contains(string(encoded), text)
+}
+
 // FuzzAgentOptions: an agent that the chart installed says how that was done, and a new Cluster takes it over. Whatever it
 // says, it is refused with a reason, or makes a manifest, always the same one.
 func FuzzAgentOptions(f *testing.F) {
 	for _, seed := range []string{
 		"{}", "null", "[]", "", "\xff", `{"hostNetwork":true,"envVars":[{"name":"HTTP_PROXY","value":"http://u:VERY-SECRET-PASSWORD@p"}]}`,
 		`{"envVars":[{"name":"","value":"VERY-SECRET-PASSWORD"},{"name":"GENERATION","value":"VERY-SECRET-PASSWORD"}]}`,
+		`{"envVars":[{"nAme":"\u00b9VERY-SECRET-PASSWORD"}]}`,
 		`{"envVars":[{"name":"A","valueFrom":{}}]}`, `{"envVars":[{"name":"A","value":"b","valueFrom":{"fieldRef":{"fieldPath":"x"}}}]}`,
 		`{"tolerations":[{"key":"a/b/c","operator":"\u001b[2J","tolerationSeconds":-1}]}`, `{"tolerations":[{"operator":"Exists"},{"operator":"Exists"},{}]}`,
 		`{"resources":{"limits":{"cpu":"1e999"}}}`, `{"resources":{"limits":{"cpu":"-1"},"requests":{"memory":"0.1m","a b":"1"},"claims":[{"name":"x"}]}}`,
@@ -48,7 +61,7 @@ func FuzzAgentOptions(f *testing.F) {
 		if err != nil {
 			require.ErrorContains(t, err, "fleet-default/edge")
 			checkProblem(t, err)
-			if !strings.Contains(string(document), `"name":"VERY`) {
+			if !hasOutsideEnvValues(t, o, "VERY-SECRET-PASSWORD") {
 				require.NotContains(t, err.Error(), "VERY-SECRET-PASSWORD")
 			}
 			return

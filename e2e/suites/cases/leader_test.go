@@ -21,8 +21,9 @@ func TestOfSeveralAgentsThatStartAtOnceOneRegisters(t *testing.T) {
 	for round := range times(t, 1, 50) {
 		p := newPlace()
 		b.manage(t, p, "edge")
+		var agents []*proc.Process
 		for i := range 3 {
-			b.agent(t, p, fmt.Sprintf("agent-%d", i))
+			agents = append(agents, b.agent(t, p, fmt.Sprintf("agent-%d", i)))
 		}
 		b.connected(t, p, "edge")
 		requests := b.requests(t, p.workspace)
@@ -36,6 +37,11 @@ func TestOfSeveralAgentsThatStartAtOnceOneRegisters(t *testing.T) {
 			}
 		}
 		require.Equal(t, 1, valid, "round %d: request accounts", round)
+		// The agents of all rounds together would overload the machine, and the hub would keep redeploying stopped ones.
+		for _, agent := range agents {
+			require.NoError(t, agent.Kill())
+		}
+		require.NoError(t, b.Hub.Dynamic.Resource(stage.Clusters).Namespace(p.workspace).Delete(t.Context(), "edge", metav1.DeleteOptions{}))
 	}
 }
 

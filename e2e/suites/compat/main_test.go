@@ -16,19 +16,25 @@ import (
 // release is a released commit, and the behavior in which it differs from the first one.
 type release struct {
 	commit string
+	// hasGitJob is set if its chart has the Deployment gitjob.
+	hasGitJob bool
+	// keepsNameLabel is set if it leaves the label "name" on a namespace with namespaceLabels.
+	keepsNameLabel bool
 	// hasRollouts is set if it has stages and rollbacks.
 	hasRollouts bool
 	// replacesRegistry is set if a mirror replaces an image's registry, instead of being put before it.
 	replacesRegistry bool
-	// rendersNamespaces is set if it applies Pod Security labels and templates to a namespace, and adds no label "name".
+	// rendersNamespaces is set if it applies Pod Security labels and templates to a namespace.
 	rendersNamespaces bool
 }
 
 var (
 	firstRelease  = release{commit: "70f1b2a5b28cf23d57acbbe26460d8bede71ff2f"}
-	secondRelease = release{commit: "2db600398fe8eb80ad87d6561135299a0c242528"}
-	thirdRelease  = release{commit: "130953f2058b330c3aeb7750d2000ea9833fc7fb", hasRollouts: true}
-	latestRelease = release{commit: "d7d1df42b8fcc18b1558b5c993d44976535a05a0", hasRollouts: true, replacesRegistry: true, rendersNamespaces: true}
+	secondRelease = release{commit: "2db600398fe8eb80ad87d6561135299a0c242528", hasGitJob: true}
+	thirdRelease  = release{commit: "130953f2058b330c3aeb7750d2000ea9833fc7fb", hasGitJob: true, keepsNameLabel: true, hasRollouts: true}
+	latestRelease = release{
+		commit: "d7d1df42b8fcc18b1558b5c993d44976535a05a0", hasGitJob: true, hasRollouts: true, replacesRegistry: true, rendersNamespaces: true,
+	}
 )
 
 func TestMain(m *testing.M) { os.Exit(stage.Main(m)) }

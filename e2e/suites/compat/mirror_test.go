@@ -49,9 +49,13 @@ func repositoryOf(t *testing.T, c *stage.Cluster, namespace, name string) string
 }
 
 // checkMirroredRepositories checks the hub and the local agent, which use the hub's mirror, and an agent with its own.
-func checkMirroredRepositories(t *testing.T, from release, local, edge downstream) {
+func checkMirroredRepositories(t *testing.T, from release, hasGitJob bool, local, edge downstream) {
 	t.Helper()
-	for _, name := range []string{names.ControllerDeployment, names.GitJob} {
+	deployments := []string{names.ControllerDeployment}
+	if hasGitJob {
+		deployments = append(deployments, names.GitJob)
+	}
+	for _, name := range deployments {
 		require.Equal(t, from.mirrored(hubMirror, hubRepository), repositoryOf(t, local.hub, stage.SystemNamespace, name), name)
 	}
 	require.Equal(t, from.mirrored(hubMirror, agentRepository), repositoryOf(t, local.Cluster, local.agentNamespace, names.AgentDeployment))

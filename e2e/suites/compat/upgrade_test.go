@@ -98,6 +98,7 @@ func testUpgrade(t *testing.T, from release) {
 	for _, c := range clusters {
 		c.awaitAgent(t, "dev")
 		c.applyBundles(t, false)
+		c.checkReleasedNamespace(t, from)
 		workloads, registrations = append(workloads, c.workloads(t)), append(registrations, c.registration(t))
 		ids = append(ids, c.deploymentIDs(t, func(bd *fleet.BundleDeployment) string { return bd.Spec.DeploymentID }))
 	}
@@ -106,7 +107,7 @@ func testUpgrade(t *testing.T, from release) {
 		staged = startRollouts(t, s, clusters)
 	}
 	output := jsonFields(t, s, oldProgram)
-	checkMirroredRepositories(t, from, local, edge)
+	checkMirroredRepositories(t, from, from.hasGitJob, local, edge)
 
 	_, err = controller.Stop(timeout)
 	require.NoError(t, err)
@@ -127,7 +128,7 @@ func testUpgrade(t *testing.T, from release) {
 			return assert.ObjectsAreEqual(ids[i], running), fmt.Sprint(running), nil
 		})
 	}
-	checkMirroredRepositories(t, from, local, edge)
+	checkMirroredRepositories(t, from, true, local, edge)
 	if staged != nil {
 		staged.checkUnchanged(t)
 		staged.checkContinued(t)
@@ -137,11 +138,7 @@ func testUpgrade(t *testing.T, from release) {
 
 	for i, c := range clusters {
 		c.checkDriftCorrection(t)
-		if from.rendersNamespaces {
-			c.checkNamespace(t, from, "baseline", c.name)
-		} else {
-			c.checkNamespace(t, from, "", "${ .ClusterName }")
-		}
+		c.checkReleasedNamespace(t, from)
 		c.applyBundles(t, true)
 		c.checkNamespace(t, from, "baseline", c.name)
 		c.checkPruned(t, workloads[i])
@@ -304,16 +301,26 @@ func (c downstream) checkDriftCorrection(t *testing.T) {
 	})
 }
 
-// checkNamespace also checks that the label "name", which older agents added, stays.
+// checkReleasedNamespace checks that the namespace is as the release leaves it.
+func (c downstream) checkReleasedNamespace(t *testing.T, from release) {
+	t.Helper()
+	if from.rendersNamespaces {
+		c.checkNamespace(t, from, "baseline", c.name)
+	} else {
+		c.checkNamespace(t, from, "", "${ .ClusterName }")
+	}
+}
+
+// checkNamespace also checks that the label "name" is neither added nor removed.
 func (c downstream) checkNamespace(t *testing.T, from release, level, annotation string) {
 	namespace, err := c.Kube.CoreV1().Namespaces().Get(t.Context(), "plain", metav1.GetOptions{})
 	require.NoError(t, err)
 	assert.Equal(t, level, namespace.Labels["pod-security.kubernetes.io/enforce"])
 	assert.Equal(t, annotation, namespace.Annotations["cluster"])
-	if from.rendersNamespaces {
-		assert.NotContains(t, namespace.Labels, "name")
-	} else {
+	if from.keepsNameLabel {
 		assert.Equal(t, "plain", namespace.Labels["name"])
+	} else {
+		assert.NotContains(t, namespace.Labels, "name")
 	}
 }
 

@@ -118,7 +118,9 @@ func TestOneReleaseNameInTwoNamespaces(t *testing.T) {
 func TestChartsSeeTheVersionOfTheirCluster(t *testing.T) {
 	b := theBed(t)
 	target := fleet.BundleTarget{ClusterName: one}
-	b.create(t, newBundle("for-this", target, chart("for-this", "data: {value: a}", `kubeVersion: ">=1.36.0-0"`)...))
+	version, err := b.clusters[one].Kube.Discovery().ServerVersion()
+	require.NoError(t, err)
+	b.create(t, newBundle("for-this", target, chart("for-this", "data: {value: a}", "kubeVersion: "+version.GitVersion)...))
 	b.create(t, newBundle("for-later", target, chart("for-later", "data: {value: a}", `kubeVersion: ">=1.99.0-0"`)...))
 	b.awaitReady(t, "for-this", 1)
 	b.awaitBundle(t, "for-later", "says that the cluster is too old", func(bundle *fleet.Bundle) bool {

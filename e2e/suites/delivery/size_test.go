@@ -69,7 +69,13 @@ func TestABundleBeyondHelmsRecordIsRefusedWithAReason(t *testing.T) {
 // C01: the API server says so to whoever creates it.
 func TestABundleBeyondTheAPIServerIsRefusedAtOnce(t *testing.T) {
 	b := theBed(t)
-	for _, size := range []int{1_600_000, 3_200_000, 10_000_000} {
+	sizes := []int{3_200_000, 10_000_000}
+	if b.Hub.HasFieldProfile() {
+		t.Log("reduced: etcd's size limit is not tested, because the hub uses kine")
+	} else {
+		sizes = append(sizes, 1_600_000)
+	}
+	for _, size := range sizes {
 		bundle, _ := noisy(size)
 		t.Cleanup(func() { b.remove(t, bundle.Name) })
 		require.ErrorContains(t, stage.Create(t.Context(), b.Hub, stage.Bundles, "Bundle", stage.Workspace, bundle), "too large", size)

@@ -2,12 +2,14 @@ package drift_test
 
 import (
 	"encoding/json"
+	"net/http"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
@@ -90,6 +92,10 @@ func TestWhatAdmissionAlwaysWritesIsNoDrift(t *testing.T) {
 	wanted := b.release("mutated.yaml", b.namespace())
 	policy := wanted
 	policy.Objects, wanted.Objects = wanted.Objects[:2], wanted.Objects[2:]
+	kind := policy.Objects[0].GroupVersionKind()
+	if _, err := b.mapper.RESTMapping(kind.GroupKind(), kind.Version); meta.IsNoMatchError(err) {
+		t.Skipf("this Kubernetes version does not serve %s", kind)
+	}
 	b.install(policy)
 	require.Eventually(t, func() bool { // until the policy is in force
 		probe := wanted.Objects[0].DeepCopy()
@@ -110,8 +116,8 @@ func TestWhatAdmissionAlwaysWritesIsNoDrift(t *testing.T) {
 // time, and a look at that object is right then: what counts is a window in which none has changed.
 func TestNothingIsReadWhileNothingChanges(t *testing.T) {
 	b := newBed(t)
-	began, err := b.plane.Requests()
-	require.NoError(t, err)
+	audit := count.NewAuditLog(b.plane.AuditLog())
+	require.NoError(t, audit.Read(func(count.Entry) {}))
 	var bundles []drift.Wanted
 	for range 3 {
 		wanted := b.release("kinds.yaml", b.namespace())
@@ -128,9 +134,14 @@ func TestNothingIsReadWhileNothingChanges(t *testing.T) {
 			break
 		}
 	}
-	after, err := b.plane.Requests()
-	require.NoError(t, err)
-	watches := after.Sub(began).Where(count.By(userAgent), func(k count.Key) bool { return k.Verb == "watch" && k.Resource == "configmaps" })
+	// An API server without streaming lists refuses the first watch.
+	accepted := count.Counts{}
+	require.NoError(t, audit.Read(func(e count.Entry) {
+		if e.Code == http.StatusOK {
+			accepted[e.Key]++
+		}
+	}))
+	watches := accepted.Where(count.By(userAgent), func(k count.Key) bool { return k.Verb == "watch" && k.Resource == "configmaps" })
 	require.Equal(t, 1, watches.Total(), "one watch serves all bundles:\n%s", watches)
 }
 

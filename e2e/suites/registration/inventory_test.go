@@ -112,6 +112,9 @@ func (w *world) hubPlace(c contract) place {
 			if slices.Contains(c.downstream, r) {
 				return expectOfAgent(r, "manager-agent")
 			}
+			if r.remark == permanentCredential && w.Hub.HasFieldProfile() {
+				return 1, true // for edge-2, because that API server limits tokens to 24 hours
+			}
 			return expectOnHub(r)
 		},
 	}
@@ -137,12 +140,15 @@ func expectOfAgent(r row, agent string) (n int, known bool) {
 	return 0, false
 }
 
+const permanentCredential = "an agent-initiated cluster whose credential does not expire"
+
 // options are those of the hub's chart that are on.
 var options = map[string]int{
 	"chart fleet with bootstrap.enabled": 1,
 	"chart fleet with metrics.enabled":   1,
 	"more than one controller.replicas":  0,
 	"a token without spec.ttl":           0,
+	permanentCredential:                  0,
 	"bootstrap.repo":                     0,
 	"a user's bundle":                    0,
 	"a bundle with Helm values":          0,

@@ -67,7 +67,8 @@ func start(t *testing.T) *soak {
 	hub.EndWithTest(t)
 	s := &soak{Stage: hub, metricsAddress: stage.FreeAddress(t), midnight: time.Now().Add(-25 * time.Hour)}
 	ctx := stage.Until(t, timeout)
-	require.NoError(t, s.InstallHub(ctx, nil))
+	// Each bundle gets one revision an hour, and its history must be full in the reference sample.
+	require.NoError(t, s.InstallHub(ctx, map[string]any{"revisionHistoryLimit": warmUp}))
 	_, err = s.StartController(ctx, "--disable-bootstrap", "--metrics-bind-address", s.metricsAddress)
 	require.NoError(t, err)
 	s.token, err = s.NewToken(ctx, stage.Workspace, "soak", fleet.ClusterRegistrationTokenSpec{TTL: &metav1.Duration{Duration: 24 * time.Hour}})
