@@ -42,7 +42,7 @@ agentTLSMode: system-store
 # How often an agent writes status.agent of its Cluster.
 agentCheckinInterval: 15m
 
-# How often an agent renews its Lease. A cluster is reported as disconnected after three missed heartbeats.
+# How often an agent renews its Lease. A cluster is reported as disconnected after three missed heartbeats, or later while many agents reconnect.
 agentHeartbeatInterval: 60s
 
 # How often an agent checks for orphaned Helm releases.

@@ -73,3 +73,14 @@ func TestACopiedAgentWaitsForAPerson(t *testing.T) {
 	assert.Contains(t, e.Next, "`fleet cluster approve ")
 	assert.Equal(t, Failed, e.Steps[len(e.Steps)-1].State)
 }
+
+func TestAReconnectingClusterNamesItsWait(t *testing.T) {
+	f := byAgent(connected)
+	conditions.SetCondition(&f.Cluster.Status.Conditions, fleet.ClusterConditionAgentConnected, metav1.ConditionTrue,
+		registration.ReasonReconnecting, "many agents are reconnecting", now)
+	e := Explain(f)
+	assert.Equal(t, registration.StateConnected, e.State)
+	assert.Equal(t, "many agents are reconnecting", e.WaitsFor)
+	assert.Contains(t, e.Next, "marks the cluster offline within three minutes")
+	assert.Equal(t, Waits, e.Steps[len(e.Steps)-1].State)
+}

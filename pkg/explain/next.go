@@ -190,6 +190,8 @@ func (v *view) nextOfTrouble() string {
 		return "The agent reconnects once it is running and can reach the hub. The hub cannot reach this cluster, so check the agent there." + v.recoveryHint()
 	case v.suspected():
 		return fmt.Sprintf("Find and stop the cloned agent, then run `fleet cluster approve %s -n %s`. Until then neither agent receives updates.", v.Name, v.Workspace)
+	case registration.IsReconnecting(v.Cluster):
+		return "The agent reconnects automatically. If it does not, the hub marks the cluster offline within three minutes."
 	case v.Cluster.Status.Agent.SyncError != "":
 		return "The agent receives no updates until it can list and watch its BundleDeployments: check any proxy between it and the hub."
 	case v.isFalse(fleet.ClusterConditionAgentUpgraded):

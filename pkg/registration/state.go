@@ -64,6 +64,8 @@ func StateOf(c *fleet.Cluster) (state, waitsFor string) {
 	case isSuspected(c):
 		clone, _ := CloneOf(c.Annotations)
 		return StateClone, clone.Message(c)
+	case IsReconnecting(c):
+		return StateConnected, both(conditions.GetCondition(list, fleet.ClusterConditionAgentConnected).Message, message(fleet.ClusterConditionImported))
 	default:
 		return StateConnected, message(fleet.ClusterConditionImported)
 	}

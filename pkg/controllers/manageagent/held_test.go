@@ -29,6 +29,12 @@ var standing = map[string]struct {
 		func(c *fleet.Cluster) { c.Spec.Paused = true }, func(c *fleet.Cluster) { c.Spec.Paused = false },
 		"Unknown Waiting waiting: the cluster is paused",
 	},
+	"reconnecting": {
+		func(c *fleet.Cluster) {
+			conditions.SetCondition(&c.Status.Conditions, fleet.ClusterConditionAgentConnected, metav1.ConditionTrue, "Reconnecting", "", now)
+		},
+		connected(metav1.ConditionTrue), "Unknown Waiting waiting for the agent to connect",
+	},
 	"offline": {
 		connected(metav1.ConditionFalse), connected(metav1.ConditionTrue), "Unknown Waiting waiting for the agent to connect",
 	},

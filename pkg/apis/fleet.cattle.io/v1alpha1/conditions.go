@@ -57,7 +57,8 @@ const (
 	ClusterConditionReconciled = "Reconciled"
 	// ClusterConditionRegistered is True once the cluster's agent has used a credential that the hub granted.
 	ClusterConditionRegistered = "Registered"
-	// ClusterConditionAgentConnected is True while the agent renews its heartbeat in time.
+	// ClusterConditionAgentConnected is True while the agent renews its heartbeat in time. With the reason Reconnecting, it stays
+	// True for three more minutes while many agents reconnect.
 	ClusterConditionAgentConnected = "AgentConnected"
 	// ClusterConditionCredentialValid is False when the agent's credential has ended, is refused or cannot be renewed.
 	ClusterConditionCredentialValid = "CredentialValid"

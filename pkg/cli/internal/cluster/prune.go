@@ -64,7 +64,11 @@ func pruneCluster(c *cli.Context) error {
 	if err := output.Print(c, plan, plan.print); err != nil || len(ids) == 0 || c.Bool(flags.DryRun) {
 		return err
 	}
-	if state, _ := registration.StateOf(cluster); state != registration.StateConnected {
+	state, _ := registration.StateOf(cluster)
+	if state == registration.StateConnected && registration.IsReconnecting(cluster) {
+		state = registration.ReasonReconnecting
+	}
+	if state != registration.StateConnected {
 		return fmt.Errorf("cluster %s is %s, and pruning needs a connected agent: see `fleet cluster explain`", o, state)
 	}
 	if !c.Bool("yes") && !output.Confirm(c, fmt.Sprintf("Prune %s from cluster %s?", plan.selection(), o)) {
