@@ -141,6 +141,5 @@ func recordFailure(client *cluster.Client, records *history.Records, current *re
 	failed.Info, failed.Version = &info, records.Newest().Version+1
 	releases := helmConfig(client, records).Releases
 	releases.MaxHistory = defaultMaxHistory
-	keepFailedRevisions(releases, records)
 	return releases.Create(&failed)
 }

@@ -9,10 +9,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/version"
 
 	"github.com/rancher/fleet/e2e/count"
 	"github.com/rancher/fleet/pkg/agent/drift"
@@ -92,9 +92,10 @@ func TestWhatAdmissionAlwaysWritesIsNoDrift(t *testing.T) {
 	wanted := b.release("mutated.yaml", b.namespace())
 	policy := wanted
 	policy.Objects, wanted.Objects = wanted.Objects[:2], wanted.Objects[2:]
-	kind := policy.Objects[0].GroupVersionKind()
-	if _, err := b.mapper.RESTMapping(kind.GroupKind(), kind.Version); meta.IsNoMatchError(err) {
-		t.Skipf("this Kubernetes version does not serve %s", kind)
+	server, err := b.kube.Discovery().ServerVersion()
+	require.NoError(t, err)
+	if version.MustParseGeneric(server.GitVersion).LessThan(version.MajorMinor(1, 36)) {
+		t.Skipf("Kubernetes %s does not serve MutatingAdmissionPolicy v1", server.GitVersion)
 	}
 	b.install(policy)
 	require.Eventually(t, func() bool { // until the policy is in force
@@ -135,14 +136,13 @@ func TestNothingIsReadWhileNothingChanges(t *testing.T) {
 		}
 	}
 	// An API server without streaming lists refuses the first watch.
-	accepted := count.Counts{}
+	var codes []int
 	require.NoError(t, audit.Read(func(e count.Entry) {
-		if e.Code == http.StatusOK {
-			accepted[e.Key]++
+		if e.UserAgent == userAgent && e.Verb == "watch" && e.Resource == "configmaps" {
+			codes = append(codes, e.Code)
 		}
 	}))
-	watches := accepted.Where(count.By(userAgent), func(k count.Key) bool { return k.Verb == "watch" && k.Resource == "configmaps" })
-	require.Equal(t, 1, watches.Total(), "one watch serves all bundles:\n%s", watches)
+	require.Contains(t, [][]int{{http.StatusOK}, {http.StatusUnprocessableEntity, http.StatusOK}}, codes, "one watch serves all bundles")
 }
 
 // rest is how long changes have time to be told: those of a status are told up to 15 seconds late. window is how long calls
