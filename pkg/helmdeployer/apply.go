@@ -28,7 +28,7 @@ func (op *operation) act(chosen decision, unlock func()) (deployed *release.Rele
 		return op.records.Newest(), op.d.setOrigin(op.ctx, op.records, op.owner, op.job.Origin)
 	}
 	op.config.Releases.MaxHistory = op.maxHistory()
-	defer keepFailedRevisions(op.config.Releases, op.records).deletePostponed()
+	defer op.keepFailedRevisions().deletePostponed()
 	before, err := op.snapshot()
 	if err == nil {
 		err = runSteps(op.excludeFromPruning, op.preparePodSecurity)
@@ -61,7 +61,7 @@ func (op *operation) excludeFromPruning() error {
 	if op.state.isNew() {
 		return nil
 	}
-	for _, revision := range slices.Compact([]*release.Release{op.state.base(), op.state.last}) {
+	for _, revision := range slices.Compact(append(slices.Clone(op.state.failed), op.state.last, op.state.base())) {
 		objects, err := op.rendered.Retained(revision.Manifest)
 		if err != nil {
 			return err

@@ -4,12 +4,10 @@ import (
 	"slices"
 
 	"helm.sh/helm/v3/pkg/release"
-	"helm.sh/helm/v3/pkg/storage"
 	"helm.sh/helm/v3/pkg/storage/driver"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/rancher/fleet/pkg/helmdeployer/cluster"
-	"github.com/rancher/fleet/pkg/helmdeployer/history"
 	"github.com/rancher/fleet/pkg/helmdeployer/render"
 )
 
@@ -20,15 +18,17 @@ const maxFailedRevisions = 10
 // declares one of its objects. Without the revision, that object would never be pruned.
 type failedRevisionKeeper struct {
 	driver.Driver
-	records *history.Records
+	op *operation
 	// postponed has the keys of the revisions that Helm wanted to delete.
 	postponed []string
+	// objects caches what each revision declares.
+	objects map[int]sets.Set[cluster.ObjectID]
 }
 
-// keepFailedRevisions wraps the driver of a storage that writes to records.
-func keepFailedRevisions(releases *storage.Storage, records *history.Records) *failedRevisionKeeper {
-	keeper := &failedRevisionKeeper{Driver: releases.Driver, records: records}
-	releases.Driver = keeper
+// keepFailedRevisions wraps the operation's storage driver.
+func (op *operation) keepFailedRevisions() *failedRevisionKeeper {
+	keeper := &failedRevisionKeeper{Driver: op.config.Releases.Driver, op: op, objects: map[int]sets.Set[cluster.ObjectID]{}}
+	op.config.Releases.Driver = keeper
 	return keeper
 }
 
@@ -38,8 +38,11 @@ func (k *failedRevisionKeeper) Delete(key string) (*release.Release, error) {
 	if err != nil {
 		return nil, err
 	}
-	state := stateOf(revisionsOf(k.records))
-	if slices.Contains(state.failed, revision) && k.records.HasRoomForRevision() && slices.Contains(neededForPruning(state), revision) {
+	// Only this operation knows which objects its own revision adopted. A later one would prune them.
+	failedEarlier := slices.Contains(k.op.state.failed, revision)
+	// If pruning has failed, keeping the revision could make every later version fail too.
+	awaitsPruning := failedEarlier && !k.op.client.StartedPruning()
+	if awaitsPruning && k.op.records.HasRoomForRevision() && slices.Contains(k.neededForPruning(), revision) {
 		k.postponed = append(k.postponed, key)
 		return revision, nil
 	}
@@ -48,7 +51,7 @@ func (k *failedRevisionKeeper) Delete(key string) (*release.Release, error) {
 
 // deletePostponed deletes the revisions that an attempt has made unnecessary. After an error, the next attempt deletes them.
 func (k *failedRevisionKeeper) deletePostponed() {
-	if k.records.Lost() != nil {
+	if k.op.records.Lost() != nil {
 		return
 	}
 	keys := k.postponed
@@ -61,24 +64,27 @@ func (k *failedRevisionKeeper) deletePostponed() {
 }
 
 // neededForPruning returns the failed revisions with an object that neither the deployed nor a newer revision declares.
-func neededForPruning(state releaseState) (needed []*release.Release) {
-	declared := sets.New[cluster.ObjectID]()
-	// add reports whether the revision may have further objects.
-	add := func(revision *release.Release) bool {
-		before := declared.Len()
-		objects, err := render.Decode([]byte(revision.Manifest))
-		for _, object := range objects {
-			declared.Insert(cluster.IDOf(object))
-		}
-		return err != nil || declared.Len() > before
-	}
+func (k *failedRevisionKeeper) neededForPruning() (needed []*release.Release) {
+	state, declared := stateOf(revisionsOf(k.op.records)), sets.New[cluster.ObjectID]()
 	if state.deployed != nil {
-		add(state.deployed)
+		declared = k.objectsOf(state.deployed)
 	}
 	for _, revision := range slices.Backward(state.failed) {
-		if len(needed) < maxFailedRevisions && add(revision) {
-			needed = append(needed, revision)
+		if objects := k.objectsOf(revision); len(needed) < maxFailedRevisions && !declared.IsSuperset(objects) {
+			needed, declared = append(needed, revision), declared.Union(objects)
 		}
 	}
 	return needed
+}
+
+// objectsOf returns nothing for an unreadable manifest, from which nothing can be pruned.
+func (k *failedRevisionKeeper) objectsOf(revision *release.Release) sets.Set[cluster.ObjectID] {
+	if k.objects[revision.Version] == nil {
+		objects, err := render.Decode([]byte(revision.Manifest))
+		if err != nil {
+			debug("cannot read the objects of revision %d: %v", revision.Version, err)
+		}
+		k.objects[revision.Version] = sets.KeySet(byID(objects))
+	}
+	return k.objects[revision.Version]
 }

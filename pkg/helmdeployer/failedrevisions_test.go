@@ -7,6 +7,9 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/rancher/fleet/pkg/kube/kubetest"
 )
 
 // failAfterCreating deploys a version that creates a ConfigMap and then fails.
@@ -89,4 +92,48 @@ func TestFailedRevisionsAreLimited(t *testing.T) {
 		w.failAfterCreating(t, fmt.Sprint("generated-", i))
 	}
 	assert.Len(t, w.states(appNamespace, "app"), 1+maxFailedRevisions)
+}
+
+func TestAFailedVersionThatCannotBePrunedDoesNotBlockLaterVersions(t *testing.T) {
+	w := newWorld(t)
+	w.deployValid(t, "one")
+	w.failAfterCreating(t, "protected")
+	w.breaks(func(rw http.ResponseWriter, r *http.Request) bool {
+		forbidden := r.Method == http.MethodDelete && onPath(r, "/configmaps/protected")
+		if forbidden {
+			kubetest.Fail(rw, http.StatusForbidden, metav1.StatusReasonForbidden, "deleting is forbidden")
+		}
+		return forbidden
+	})
+	_, err := w.deployer().Deploy(t.Context(), raw("app", configMap("valid", "two")))
+	require.ErrorContains(t, err, "deleting is forbidden")
+	w.deployValid(t, "two")
+}
+
+func TestAnAtomicRollbackPrunesEarlierFailedVersions(t *testing.T) {
+	w := newWorld(t)
+	w.deployValid(t, "one")
+	w.failAfterCreating(t, "a")
+	w.failAfterCreating(t, "b")
+	w.refuses()
+	_, err := w.deployer().Deploy(t.Context(), named("app", configMap("c", "x"), widget))
+	require.ErrorContains(t, err, "rolled back")
+	for _, object := range []string{"a", "b", "c"} {
+		assert.False(t, w.has("ConfigMap", appNamespace, object), object)
+	}
+	assert.Equal(t, []string{"1 superseded", "5 deployed"}, w.states(appNamespace, "app"))
+}
+
+func TestAnObjectOfAnOlderFailedVersionThatBecameAHookIsNotPruned(t *testing.T) {
+	w := newWorld(t)
+	w.deployValid(t, "one")
+	w.failAfterCreating(t, "a")
+	w.failAfterCreating(t, "b")
+	_, err := w.deployer().Deploy(t.Context(), chart("app", map[string]string{
+		"templates/valid.yaml": configMap("valid", "two"),
+		"templates/a.yaml":     "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a, annotations: {helm.sh/hook: pre-install}}",
+	}))
+	require.NoError(t, err)
+	assert.True(t, w.has("ConfigMap", appNamespace, "a"))
+	assert.False(t, w.has("ConfigMap", appNamespace, "b"))
 }

@@ -76,8 +76,9 @@ type Client struct {
 	// applied holds the Jobs and Pods of the operation by ObjectID, as the API server last returned them.
 	applied *sync.Map
 	// disrupted is set once an object was recreated, or a Job failed during the wait.
-	disrupted *atomic.Bool
-	ranHooks  bool
+	disrupted      *atomic.Bool
+	ranHooks       bool
+	startedPruning bool
 	// troubles are errors that Helm does not pass on.
 	troubles []error
 }

@@ -56,8 +56,12 @@ func (c *Client) retainAdopted(original, target kube.ResourceList) {
 	}
 }
 
+// StartedPruning reports whether the client has applied all objects of a revision, and then tried to delete the others.
+func (c *Client) StartedPruning() bool { return c.startedPruning }
+
 // prune deletes the objects that original or a failed attempt declared and target does not.
 func (c *Client) prune(original, target kube.ResourceList) error {
+	c.startedPruning = true
 	c.inUse.Clear()
 	c.inUse.Store(c.release.Namespace, true) // it holds the release Secrets
 	return c.removeAll(slices.Concat(original, c.Strays), target, background)
