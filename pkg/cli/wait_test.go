@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rancher/wrangler/v3/pkg/genericcondition"
 	"github.com/stretchr/testify/assert"
@@ -104,6 +105,7 @@ func TestSyncAndResumeSkipOfflineClusters(t *testing.T) {
 				h := hubWithOfflineCluster(t)
 				h.runGitJob("apps", waitsForOne)
 				run := func(flags string) string {
+					synctest.Wait() // the last request of a command that timed out could otherwise overwrite the edit
 					editRepo(func(r *fleet.GitRepo) { r.Spec.Paused = command == "resume" })(h)
 					return commandOutput(t, 0, "gitrepo "+command+" apps "+flags)
 				}

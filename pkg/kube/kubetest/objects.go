@@ -1,12 +1,9 @@
 package kubetest
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"slices"
-	"strconv"
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -79,20 +76,11 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request, to target) {
 		Fail(w, http.StatusBadRequest, metav1.StatusReasonBadRequest, err.Error())
 		return
 	}
-	items := []*unstructured.Unstructured{}
-	for id, obj := range s.store.objects {
-		if wanted.covers(id) && wanted.matches(obj) {
-			items = append(items, obj)
-		}
-	}
-	// A test must not depend on the random order of a map.
-	slices.SortFunc(items, func(a, b *unstructured.Unstructured) int {
-		return cmp.Or(cmp.Compare(a.GetNamespace(), b.GetNamespace()), cmp.Compare(a.GetName(), b.GetName()))
-	})
+	items, metadata := s.store.page(wanted, r.URL.Query())
 	writeJSON(w, http.StatusOK, map[string]any{
 		"apiVersion": to.kind.GroupVersion().String(),
 		"kind":       to.kind.Kind + "List",
-		"metadata":   map[string]any{"resourceVersion": strconv.FormatInt(s.store.revision, 10)},
+		"metadata":   metadata,
 		"items":      items,
 	})
 }
