@@ -58,11 +58,21 @@ func hasMoved(last, now record.Wanted) bool {
 	return differ(last.Workspace, now.Workspace) || differ(last.Cluster, now.Cluster)
 }
 
+// supersededDecision returns Running.Superseded for the moment when the agent accepts the decision in now.
+func supersededDecision(last, now record.Wanted, running record.Running) hubdecision.Decision {
+	replacesRelease := running.DeploymentID != "" && !running.Deleted && now.DeploymentID != running.DeploymentID
+	if !replacesRelease || hasMoved(last, now) {
+		return hubdecision.Decision{}
+	}
+	return cmp.Or(running.Superseded, last.Decision)
+}
+
 // isOutdated reports whether a restored hub has dropped a bundle before the agent's last decision, or because of older objects.
-func isOutdated(removal handoff.Removal, accepted hubdecision.Decision) bool {
-	d := removal.Decision
+func isOutdated(removal handoff.Removal, last record.Record) bool {
+	d, accepted := removal.Decision, last.Wanted.Decision
 	followsRelabeling := accepted.At.Before(d.Cluster)
-	hasOlderInputs := d.TargetingIsBehind(accepted.Inputs) || d.SpecIsBehind(accepted.Inputs) && !followsRelabeling
+	hasOlderTargeting := d.TargetingIsBehind(accepted.Inputs) || d.TargetingIsBehind(last.Running.Superseded.Inputs)
+	hasOlderInputs := hasOlderTargeting || d.SpecIsBehind(accepted.Inputs) && !followsRelabeling
 	return removal.Cause == handoff.Dropped && (hasOlderInputs || d.At.Before(accepted.At))
 }
 

@@ -80,6 +80,37 @@ func TestOutdatedRemoval(t *testing.T) {
 		"a sync of restored paths":     {handoff.Dropped, inputs{Bundle: 11, Source: 4}, true},
 		"a user deletes a held Bundle": {handoff.Deleted, inputs{Bundle: 4}, false},
 	} {
-		assert.Equal(t, test.want, isOutdated(handoff.Removal{Cause: test.cause, Decision: hubdecision.Decision{At: 12, Inputs: test.inputs}}, accepted), name)
+		removal := handoff.Removal{Cause: test.cause, Decision: hubdecision.Decision{At: 12, Inputs: test.inputs}}
+		assert.Equal(t, test.want, isOutdated(removal, record.Record{Wanted: record.Wanted{Decision: accepted}}), name)
+	}
+}
+
+func TestRemovalBeforeAnAcceptedVersionIsApplied(t *testing.T) {
+	wanted := func(version string, groups hubdecision.Stamp) record.Wanted {
+		return record.Wanted{DeploymentID: version, Cluster: "edge", Decision: hubdecision.Decision{Inputs: hubdecision.Inputs{Groups: groups}}}
+	}
+	moved, otherGroups := wanted("v2", 3), wanted("v2", 3)
+	moved.Cluster, otherGroups.Decision.GroupNames = "other", "other"
+	for name, test := range map[string]struct {
+		accepted      []record.Wanted
+		removalGroups hubdecision.Stamp
+		isOutdated    bool
+	}{
+		"no restore":                             {[]record.Wanted{wanted("v2", 5)}, 5, false},
+		"a restored ClusterGroup":                {[]record.Wanted{wanted("v2", 3)}, 3, true},
+		"another version follows":                {[]record.Wanted{wanted("v2", 3), wanted("v3", 3)}, 3, true},
+		"another restore follows":                {[]record.Wanted{wanted("v2", 3), wanted("v3", 2)}, 3, true},
+		"the version targets other groups":       {[]record.Wanted{otherGroups}, 3, true},
+		"the lost edit is repeated":              {[]record.Wanted{wanted("v2", 3)}, 6, false},
+		"the hub takes over the running version": {[]record.Wanted{wanted("v2", 3), wanted("v1", 3)}, 3, false},
+		"the cluster has moved":                  {[]record.Wanted{moved}, 3, false},
+	} {
+		last := record.Record{Wanted: wanted("v1", 5)}
+		last.Running.DeploymentID = "v1"
+		for _, next := range test.accepted {
+			last.Running.Superseded, last.Wanted = supersededDecision(last.Wanted, next, last.Running), next
+		}
+		removal := handoff.Removal{Cause: handoff.Dropped, Decision: wanted("", test.removalGroups).Decision}
+		assert.Equal(t, test.isOutdated, isOutdated(removal, last), name)
 	}
 }

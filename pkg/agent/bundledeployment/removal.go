@@ -167,7 +167,7 @@ func observeCause(ctx context.Context, o *observation, maxAge time.Duration) (er
 	}
 	switch cause := causeOf(removal, o.record.Wanted, o.origin); {
 	case cause == "":
-	case isOutdated(removal, o.record.Wanted.Decision):
+	case isOutdated(removal, o.record):
 		o.outdated = true
 	case cause == handoff.Orphaned:
 		o.cause = cause
@@ -180,7 +180,7 @@ func observeCause(ctx context.Context, o *observation, maxAge time.Duration) (er
 // recordedCause returns why the hub deleted the recorded BundleDeployment, or "" if it has no such entry.
 func recordedCause(ctx context.Context, b bundle) (handoff.Cause, error) {
 	removal, err := recordedRemoval(ctx, b, 0)
-	if isOutdated(removal, b.record.Wanted.Decision) {
+	if isOutdated(removal, b.record) {
 		return "", err
 	}
 	return causeOf(removal, b.record.Wanted, b.origin), err

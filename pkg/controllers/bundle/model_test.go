@@ -386,6 +386,20 @@ func TestRolloutModelRegressions(t *testing.T) {
 				{"target", "prod", 0}, {"wait", "", 9}, {"back up", "", 0}, {"target", "prod", 0}, {"wait", "", 9}, {restoreInPlace, "", 2}, {"wait", "", 9},
 			},
 		},
+		"a removal follows a pending version from a restored ClusterGroup": {
+			scenario{twoClusters: true}, []event{
+				{"pause workspace", "", 59}, {"back up", "", 56}, {"bad commit", "", 76}, {"pause workspace", "", 38}, {"edit group", "", 5},
+				{"wait", "", 25}, {restoreSnapshot, "", 98}, {"schedule", "canary", 62}, {"bad commit", "", 26}, {"wait", "", 35},
+				{restoreInPlace, "", 87}, {"target", "canary", 39}, {"settle", "", 68},
+			},
+		},
+		"a removal follows a revert with a restored ClusterGroup": {
+			scenario{}, []event{
+				{"edit group", "", 44}, {"bad commit", "", 21}, {"good commit", "", 27}, {"back up", "", 77}, {"finish rollout", "", 58},
+				{"heal", "", 26}, {"rollback", "", 4}, {"wait", "", 93}, {restoreObjects, "", 17}, {"wait", "", 84}, {"revert", "", 61},
+				{"target", "canary2", 35}, {"settle", "", 98},
+			},
+		},
 		"a held cluster has missed the deadline": {
 			scenario{}, []event{
 				{"freeze", "canary", 66}, {"pause bundle", "", 19}, {"offline", "canary", 27}, {"back up", "", 33}, {"good commit", "", 61},
