@@ -1,6 +1,8 @@
 package helmdeployer
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"testing"
@@ -122,6 +124,27 @@ func TestAnAtomicRollbackPrunesEarlierFailedVersions(t *testing.T) {
 		assert.False(t, w.has("ConfigMap", appNamespace, object), object)
 	}
 	assert.Equal(t, []string{"1 superseded", "5 deployed"}, w.states(appNamespace, "app"))
+}
+
+func TestAnAtomicRollbackKeepsAnObjectThatMayMoveFromAFailedVersion(t *testing.T) {
+	receiver := raw("receiver", configMap("moved", "x"), configMap("created", "x"))
+	failToLoad := func(context.Context, func(Job, error)) error { return errors.New("the hub is unreachable") }
+	for name, ctx := range map[string]context.Context{
+		"another bundle declares it":      withPending(t.Context(), receiver),
+		"another bundle cannot be loaded": withPendingList(t.Context(), PendingBundle{Name: "receiver", Load: failToLoad}),
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			w.deployValid(t, "one")
+			w.failAfterCreating(t, "moved")
+			w.refuses()
+			_, err := w.deployer().Deploy(ctx, named("app", configMap("created", "x"), widget))
+			require.ErrorContains(t, err, "has been rolled back")
+			assert.True(t, w.has("ConfigMap", appNamespace, "moved"))
+			assert.False(t, w.has("ConfigMap", appNamespace, "created"))
+			mustDeploy(t.Context(), t, w.deployer(), receiver)
+		})
+	}
 }
 
 func TestAnObjectOfAnOlderFailedVersionThatBecameAHookIsNotPruned(t *testing.T) {

@@ -73,7 +73,10 @@ func (op *operation) rollback(failure error, before snapshot, unlock func()) err
 	}
 	chosen := decideRollback(facts)
 	releaseLog(op.owner).Debugf("After the failure, %s: %s", chosen.action, chosen.reason)
-	op.client.Receivers = nil // only objects that this attempt created are deleted
+	if chosen.action == actionRollback {
+		op.retainMovingObjects(target)
+	}
+	op.client.Receivers = nil // another bundle must not make the rollback fail
 	var outcome string
 	var err error
 	switch chosen.action {
@@ -106,6 +109,15 @@ func withCleanupError(failure, cleanup error) error {
 		return failure
 	}
 	return fmt.Errorf("%w; %s", failure, cleanup.Error())
+}
+
+// retainMovingObjects keeps a rollback from pruning an object of an earlier failed attempt that another bundle may declare.
+// That bundle can adopt it afterwards.
+func (op *operation) retainMovingObjects(target *release.Release) {
+	if len(op.client.Strays) > 0 {
+		restored, _ := servedObjects(op.client, target.Manifest) // the rollback reports the error
+		op.client.RetainDeclaredElsewhere(op.client.Strays.Difference(restored))
+	}
 }
 
 func (op *operation) rollBackTo(target *release.Release) error {

@@ -46,6 +46,18 @@ func (c *Client) Retain(infos ...*resource.Info) {
 	}
 }
 
+// RetainDeclaredElsewhere retains the objects that another bundle declares, and those for which that cannot be checked.
+func (c *Client) RetainDeclaredElsewhere(infos kube.ResourceList) {
+	if c.Receivers == nil {
+		return
+	}
+	for _, info := range infos {
+		if receivers, err := c.Receivers(idOf(info)); len(receivers) > 0 || err != nil {
+			c.Retain(info)
+		}
+	}
+}
+
 // retainAdopted keeps a rollback from deleting the objects that existed before the upgrade declared them. Helm passes those
 // in both lists.
 func (c *Client) retainAdopted(original, target kube.ResourceList) {

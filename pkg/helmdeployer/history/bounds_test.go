@@ -60,6 +60,7 @@ func TestRecordsOfOneReleaseAreBoundedTogether(t *testing.T) {
 	read, err := Open(t.Context(), client.CoreV1().Secrets("apps"), "app", time.Now)
 	require.NoError(t, err)
 	assert.Len(t, read.byKey, 3)
+	assert.False(t, read.HasRoomForRevision())
 }
 
 // However many records are read at once, what they take together is bounded: the next waits until one is read.
