@@ -400,6 +400,11 @@ func TestRolloutModelRegressions(t *testing.T) {
 				{"target", "canary2", 35}, {"settle", "", 98},
 			},
 		},
+		"a dependency that was rolled back moves while a cluster is paused": {
+			scenario{dependent: true, twoClusters: true}, []event{
+				{"good commit", "", 87}, {"pause cluster", "prod", 27}, {"rollback to", "", 88}, {"move", "", 31}, {"wait", "", 42},
+			},
+		},
 		"a held cluster has missed the deadline": {
 			scenario{}, []event{
 				{"freeze", "canary", 66}, {"pause bundle", "", 19}, {"offline", "canary", 27}, {"back up", "", 33}, {"good commit", "", 61},

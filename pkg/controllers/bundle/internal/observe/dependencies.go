@@ -27,13 +27,19 @@ func (o *Observer) observeDependencies(s *bundleplan.Snapshot) error {
 		return nil
 	}
 	due, workspaces := sets.New[types.NamespacedName](), sets.New[string]()
+	// A revision must record its dependencies before it is good, even if only paused or blocked clusters still lack it.
+	mustRecord := s.History.Enabled && !s.History.IsGood(s.Candidate.Revision)
 	for i := range s.Candidate.Targets {
-		if t := &s.Candidate.Targets[i]; !t.IsBlocked() && !t.IsReleased() && !t.Cluster.Spec.Paused {
+		switch t := &s.Candidate.Targets[i]; {
+		case t.IsReleased():
+		case !t.IsBlocked() && !t.Cluster.Spec.Paused:
 			due.Insert(t.Key())
+			workspaces.Insert(t.Cluster.Namespace)
+		case mustRecord:
 			workspaces.Insert(t.Cluster.Namespace)
 		}
 	}
-	if len(due) == 0 {
+	if len(workspaces) == 0 {
 		return nil
 	}
 	candidates, err := o.bundlesFor(workspaces)
