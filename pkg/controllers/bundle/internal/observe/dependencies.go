@@ -53,7 +53,9 @@ func (o *Observer) observeDependencies(s *bundleplan.Snapshot) error {
 			continue
 		}
 		// This precedes the check, so that a reconcile of the dependency in between is not missed.
-		o.requeueAfter(d.Bundle, s.History.Bundle)
+		if len(due) > 0 {
+			o.requeueAfter(d.Bundle, s.History.Bundle)
+		}
 		dependency, err := o.dependency(s, d, due)
 		if err != nil {
 			return fmt.Errorf("checking dependency %s/%s: %w", d.Bundle.Namespace, d.Bundle.Name, err)
@@ -72,6 +74,10 @@ func (o *Observer) dependency(s *bundleplan.Snapshot, ref dependson.Dependency, 
 	}
 	var historyErr, versionErr error
 	d.History, historyErr = o.history(d.Bundle)
+	if len(clusters) == 0 { // the history suffices to record the dependency
+		d.Deployed = &bundleplan.Version{}
+		return d, retriable(historyErr)
+	}
 	if d.Deployed, versionErr = o.versionEvenIfDenied(d.History, d.History.Rollback.To); versionErr != nil {
 		d.Deployed = &bundleplan.Version{Facts: target.Facts{Bundle: d.Bundle}}
 	}
