@@ -23,8 +23,7 @@ import (
 const patience = 90 * time.Second
 
 func TestMain(m *testing.M) {
-	// These tests check slots that they have just released. Concurrent suites would take the low ones at once.
-	firstSlot = slots - 8
+	UseSlotsFrom(slots - 8)
 	os.Exit(Main(m))
 }
 

@@ -99,7 +99,7 @@ func clearNodes(ctx context.Context, s state, held *slot) error {
 		return nil
 	}
 	if held == nil || held.lock == nil {
-		again, err := lockSlot(s.Slot)
+		again, err := relockSlot(s.Slot)
 		if errors.Is(err, syscall.EADDRINUSE) {
 			return nil
 		}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"strconv"
 	"syscall"
+	"time"
 )
 
 const (
@@ -39,6 +40,20 @@ type slot struct {
 
 // firstSlot is where the search for a free slot starts.
 var firstSlot = 0
+
+// UseSlotsFrom starts this process's search for a free slot at a number below 64. Call it from TestMain if the tests check
+// slots that they have just released, because concurrent suites take the low ones at once.
+func UseSlotsFrom(number int) { firstSlot = number }
+
+// relockSlot takes the slot of a control plane that has just stopped. A killed process can look gone before the kernel has
+// closed its files, so syscall.EADDRINUSE is returned only after a wait.
+func relockSlot(number int) (*slot, error) {
+	for deadline := time.Now().Add(2 * time.Second); ; time.Sleep(20 * time.Millisecond) {
+		if s, err := lockSlot(number); !errors.Is(err, syscall.EADDRINUSE) || time.Now().After(deadline) {
+			return s, err
+		}
+	}
+}
 
 // takeSlot takes the preferred slot if it is free (a restart keeps its address), any other otherwise.
 func takeSlot(preferred int) (*slot, error) {

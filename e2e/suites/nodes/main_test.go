@@ -25,6 +25,7 @@ const patience = 3 * time.Minute
 const starterVariable = "NODES_TEST_STATE"
 
 func TestMain(m *testing.M) {
+	lab.UseSlotsFrom(48) // the tests of the package lab start at 56
 	if stateDir := os.Getenv(starterVariable); stateDir != "" {
 		start(stateDir)
 	}
