@@ -196,7 +196,7 @@ func (s *sweep) plan(t *testing.T) iter.Seq[point] {
 }
 
 // plainPoints is at how many points the plain tier kills in each way of joining.
-const plainPoints = 5
+const plainPoints = 8
 
 // spread picks some of all points by chance, one from each of as many equal parts of the way.
 func spread(writes []write, count int, random *rand.Rand) []point {
