@@ -59,7 +59,7 @@ func (m *measurement) addAgents(ctx context.Context, n int) error {
 
 func (m *measurement) addAgent(ctx context.Context, number int) error {
 	token := m.tokens[number/m.WorkspaceSize%len(m.tokens)]
-	agent, err := simulated.StartWithRealHeartbeats(ctx, token, fmt.Sprint("bench-", number), m.Heartbeat)
+	agent, err := simulated.StartWithIntervals(ctx, token, fmt.Sprint("bench-", number), simulated.Intervals{Heartbeat: m.Heartbeat, Checkin: m.Checkin})
 	if err != nil {
 		return err
 	}

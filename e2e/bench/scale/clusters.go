@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"time"
 
 	"k8s.io/apimachinery/pkg/types"
 
@@ -44,41 +43,38 @@ func (c contacts) offline() (n int) {
 	return n
 }
 
-// awaitClusters waits until every Cluster is connected and counts that many Ready bundles. It lists them until few are unfinished,
-// and then polls one of those at a time.
+// awaitClusters waits until every Cluster is connected and counts that many Ready bundles. A list of thousands would slow a busy
+// hub, so it lists again only after a sample of the unfinished Clusters has finished.
 func (m *measurement) awaitClusters(ctx context.Context, bundles int) error {
-	const maxPolled, listInterval = 300, 20 * time.Second
-	var pending []types.NamespacedName
+	const maxPolled = 100
 	isDone := func(cluster *fleet.Cluster) bool {
 		return m.contacts.observe(cluster) && cluster.Status.Summary.Ready >= bundles
 	}
-	total, settled := len(m.started()), 0
-	var listed time.Time
-	err := m.await(ctx, "Clusters are Ready or will be polled", total, func() (int, error) {
-		if time.Since(listed) < listInterval {
-			return settled, nil
-		}
-		clusters, err := m.listClusters(ctx)
-		pending = nil
-		for i := range clusters {
-			if !isDone(&clusters[i]) {
-				pending = append(pending, types.NamespacedName{Namespace: clusters[i].Namespace, Name: clusters[i].Name})
+	var sample []types.NamespacedName
+	finished := 0
+	return m.await(ctx, "Clusters are connected and Ready", len(m.started()), func() (int, error) {
+		if len(sample) == 0 {
+			clusters, err := m.listClusters(ctx)
+			if err != nil {
+				return finished, err
+			}
+			finished = 0
+			for i := range clusters {
+				if isDone(&clusters[i]) {
+					finished++
+				} else if len(sample) < maxPolled {
+					sample = append(sample, types.NamespacedName{Namespace: clusters[i].Namespace, Name: clusters[i].Name})
+				}
 			}
 		}
-		listed, settled = time.Now(), len(clusters)-max(len(pending)-maxPolled, 0)
-		return settled, err
-	})
-	if err != nil {
-		return err
-	}
-	return m.await(ctx, "Clusters are connected and Ready", total, func() (int, error) {
-		for ; len(pending) > 0; pending = pending[1:] {
-			cluster, err := stage.Get[fleet.Cluster](ctx, m.hub.Hub, stage.Clusters, pending[0].Namespace, pending[0].Name)
+		for ; len(sample) > 0; sample = sample[1:] {
+			cluster, err := stage.Get[fleet.Cluster](ctx, m.hub.Hub, stage.Clusters, sample[0].Namespace, sample[0].Name)
 			if cluster == nil || !isDone(cluster) {
-				return total - len(pending), err
+				return finished, err
 			}
+			finished++
 		}
-		return total, nil
+		return finished, nil
 	})
 }
 

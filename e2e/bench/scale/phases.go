@@ -5,8 +5,10 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -22,6 +24,8 @@ const (
 	agentBundles = 1
 	// relabelInterval is longer than the controller collects changes to Clusters.
 	relabels, relabelInterval = 5, 4 * time.Second
+	// In each of relistRounds, up to relistingAgents list and watch again.
+	relistRounds, relistingAgents = 3, 200
 )
 
 func (m *measurement) join(ctx context.Context, phase *Phase) error {
@@ -85,6 +89,28 @@ func (m *measurement) relabel(ctx context.Context, _ *Phase) error {
 	return nil
 }
 
+// relist keeps the median of several short rounds, because the API server's periodic work may fall into one of them.
+func (m *measurement) relist(ctx context.Context, phase *Phase) error {
+	rounds := make([]Phase, relistRounds)
+	for i := range rounds {
+		if err := m.counted(m.relistOnce)(ctx, &rounds[i]); err != nil {
+			return err
+		}
+	}
+	slices.SortFunc(rounds, func(a, b Phase) int { return cmp.Compare(a.Work.APIServerKiB, b.Work.APIServerKiB) })
+	phase.Work = rounds[relistRounds/2].Work
+	return nil
+}
+
+func (m *measurement) relistOnce(ctx context.Context, _ *Phase) error {
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(m.Concurrency)
+	for _, agent := range m.started()[:m.run.relists()] {
+		group.Go(func() error { return agent.Relist(ctx) })
+	}
+	return group.Wait()
+}
+
 func (m *measurement) idle(ctx context.Context, _ *Phase) error {
 	return m.observe(ctx, time.Now(), m.Rest)
 }
@@ -107,8 +133,7 @@ func (m *measurement) restartAPIServer(ctx context.Context, phase *Phase) error 
 }
 
 func (m *measurement) restartGateway(ctx context.Context, phase *Phase) error {
-	reconnect := func(ctx context.Context, phase *Phase) error { return m.restart(ctx, phase, m.hub.RestartGateway) }
-	if err := m.counted(reconnect)(ctx, phase); err != nil {
+	if err := m.restart(ctx, phase, m.hub.RestartGateway); err != nil {
 		return err
 	}
 	return m.awaitHeartbeats(ctx, phase)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/rancher/fleet/e2e/bench"
+	"github.com/rancher/fleet/e2e/bench/simulated"
 )
 
 // The phases of a run.
@@ -14,6 +15,7 @@ const (
 	Deploy           = "deploy"
 	Idle             = "idle"
 	Relabel          = "relabel"
+	Relist           = "relist"
 	APIServerRestart = "apiserver-restart"
 	GatewayRestart   = "gateway-restart"
 	AfterRestarts    = "after-restarts"
@@ -31,7 +33,7 @@ type Phase struct {
 	Use           map[string]bench.Usage `json:"use"`
 	CoresOfOthers float64                `json:"coresOfOthers"`
 	StorageMB     float64                `json:"storageMB"`
-	// Work is nil for the phases that are not counted. That of GatewayRestart ends at Reached.
+	// Work is nil for the phases that are not counted. That of Relist is of one round.
 	Work *Work `json:"work,omitempty"`
 }
 
@@ -52,9 +54,10 @@ func (p Phase) hubCores() (cores float64) {
 type Run struct {
 	Clusters int `json:"clusters"`
 	Bundles  int `json:"bundles"`
-	// WorkspaceSize and HeartbeatSeconds are 0 in the results of release 0.5.0.
+	// WorkspaceSize and the intervals are 0 in the results of release 0.5.0.
 	WorkspaceSize    int              `json:"workspaceSize,omitempty"`
 	HeartbeatSeconds float64          `json:"heartbeatSeconds,omitempty"`
+	CheckinSeconds   float64          `json:"checkinSeconds,omitempty"`
 	Phases           map[string]Phase `json:"phases"`
 	// Unfinished is the phase that failed or was interrupted.
 	Unfinished string `json:"unfinished,omitempty"`
@@ -128,7 +131,7 @@ func (r Run) timeFigures(name string) []figure {
 		return []figure{
 			{"idle controller, cores", phase.Cores(bench.ProcessController), nil},
 			{"idle API server, cores", phase.Cores(bench.ProcessAPIServer), nil},
-			{"idle CPU of all hub processes per cluster, ms a minute", 60_000 * phase.hubCores() / float64(r.Clusters), bench.AtMost(11.5)},
+			{"idle CPU of all hub processes per cluster, ms a minute", 60_000 * phase.hubCores() / float64(r.Clusters), r.atDefaultSettings(bench.AtMost(11.5))},
 		}
 	case APIServerRestart:
 		return []figure{{"API server restart until it is ready, s", phase.Outage, nil}, {"API server restart until all agents watch, s", phase.Reached, bench.AtMost(300)}}
@@ -136,6 +139,15 @@ func (r Run) timeFigures(name string) []figure {
 		return []figure{{"gateway restart until all agents watch, s", phase.Reached, bench.AtMost(300)}}
 	}
 	return nil
+}
+
+// atDefaultSettings returns a budget only for a run with one workspace and the default heartbeat interval.
+func (r Run) atDefaultSettings(budget *bench.Budget) *bench.Budget {
+	hasSeveralWorkspaces := r.WorkspaceSize > 0 && r.WorkspaceSize < r.Clusters
+	if hasSeveralWorkspaces || r.HeartbeatSeconds > simulated.HeartbeatInterval.Seconds() {
+		return nil
+	}
+	return budget
 }
 
 func (r Run) cpuShare(label, process string) figure {
@@ -174,12 +186,16 @@ func (r Run) settings() []figure {
 	if r.WorkspaceSize == 0 {
 		return nil
 	}
-	return []figure{{"clusters in each workspace", float64(r.WorkspaceSize), nil}, {"heartbeat interval, s", r.HeartbeatSeconds, nil}}
+	return []figure{
+		{"clusters in each workspace", float64(r.WorkspaceSize), nil},
+		{"heartbeat interval, s", r.HeartbeatSeconds, nil},
+		{"check-in interval, s", r.CheckinSeconds, nil},
+	}
 }
 
 func (r Run) figures(smallest Run) []figure {
 	figures := r.settings()
-	for _, phase := range []string{Join, Deploy, Idle, Relabel, APIServerRestart, GatewayRestart} {
+	for _, phase := range []string{Join, Deploy, Idle, Relabel, Relist, APIServerRestart, GatewayRestart} {
 		figures = append(figures, r.phaseFigures(phase)...)
 		if r.Clusters > smallest.Clusters {
 			figures = append(figures, r.ratios(phase, smallest)...)
@@ -203,9 +219,11 @@ func (r Run) ratios(phase string, smallest Run) (figures []figure) {
 	}
 	switch phase {
 	case Deploy:
-		add("time until the bundles are Ready"+relative, func(r Run) float64 { return r.Phases[Deploy].Reached }, nil)
-	case GatewayRestart:
-		add("API server allocations per reconnection"+relative, func(r Run) float64 { return r.netWork(phase).APIServerKiB / float64(r.Clusters) }, bench.AtMost(1.3))
+		// Four times as many clusters may take 6.5 times as long.
+		budget := bench.AtMost(6.5 / 4 * float64(r.Clusters) / float64(smallest.Clusters))
+		add("time until the bundles are Ready"+relative, func(r Run) float64 { return r.Phases[Deploy].Reached }, r.atDefaultSettings(budget))
+	case Relist:
+		add("API server allocations per reconnection"+relative, Run.reconnectionKiB, bench.AtMost(1.3))
 	}
 	return figures
 }

@@ -16,10 +16,11 @@ import (
 	"github.com/rancher/fleet/e2e/bench"
 	"github.com/rancher/fleet/e2e/bench/simulated"
 	"github.com/rancher/fleet/pkg/agent/pace"
+	"github.com/rancher/fleet/pkg/config"
 )
 
 const (
-	runTimeout = 3 * time.Hour
+	runTimeout = 4 * time.Hour
 	// stallTimeout fails a wait that makes no progress.
 	stallTimeout     = 10 * time.Minute
 	progressInterval = 15 * time.Second
@@ -32,8 +33,8 @@ type Options struct {
 	Clusters, Bundles int
 	// Concurrency is how many agents register at a time.
 	Concurrency int
-	// Heartbeat is the agents' interval. It defaults to that of a real agent.
-	Heartbeat time.Duration
+	// Heartbeat and Checkin are the agents' intervals. They default to those of a real agent.
+	Heartbeat, Checkin time.Duration
 	// WorkspaceSize is the number of clusters in each workspace, which has its own bundles. By default there is one workspace.
 	WorkspaceSize int
 	// Rest is how long the idle hub is observed.
@@ -71,13 +72,17 @@ func Measure(ctx context.Context, o Options) (Run, error) {
 	}
 	defer os.RemoveAll(sockets)
 	o.Heartbeat = cmp.Or(o.Heartbeat, simulated.HeartbeatInterval)
+	o.Checkin = cmp.Or(o.Checkin, config.DefaultCheckinInterval)
 	o.WorkspaceSize = min(cmp.Or(o.WorkspaceSize, o.Clusters), o.Clusters)
 	o.Hub.WithoutAudit, o.Hub.WithCounters, o.Hub.Timeout = true, true, runTimeout
 	o.Hub.ControllerEnv = append(slices.Clone(o.Hub.ControllerEnv), socketsVariable+"="+sockets)
 	return bench.On(ctx, o.Hub, func(ctx context.Context, h *bench.Hub) (Run, error) {
 		m := &measurement{
 			Options: o, hub: h, sockets: sockets, meter: meter{processes: map[string]metered{}}, contacts: contacts{},
-			run: Run{Clusters: o.Clusters, Bundles: o.Bundles, WorkspaceSize: o.WorkspaceSize, HeartbeatSeconds: o.Heartbeat.Seconds(), Phases: map[string]Phase{}},
+			run: Run{
+				Clusters: o.Clusters, Bundles: o.Bundles, WorkspaceSize: o.WorkspaceSize,
+				HeartbeatSeconds: o.Heartbeat.Seconds(), CheckinSeconds: o.Checkin.Seconds(), Phases: map[string]Phase{},
+			},
 		}
 		defer m.stopAgents()
 		err := m.runPhases(ctx)
@@ -98,6 +103,7 @@ func (m *measurement) runPhases(ctx context.Context) error {
 		{Deploy, true, m.counted(m.deploy)},
 		{Idle, m.Rest > 0, m.counted(m.idle)},
 		{Relabel, m.Rest > 0, m.counted(m.relabel)},
+		{Relist, m.Rest > 0, m.relist},
 		{APIServerRestart, m.Restart, m.restartAPIServer},
 		{GatewayRestart, m.Restart && m.Hub.Gateway, m.restartGateway},
 		{AfterRestarts, m.Restart, m.awaitGracePeriod},

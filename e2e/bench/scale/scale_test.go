@@ -23,9 +23,10 @@ func TestAgentsReconnectAfterBothRestartsWithoutRedeploying(t *testing.T) {
 		Clusters: 2, WorkspaceSize: 1, Bundles: 1, Concurrency: 2, Heartbeat: 3 * time.Second, Rest: time.Second, Restart: true,
 	})
 	require.NoError(t, err)
-	require.Len(t, run.Phases, 7)
+	require.Len(t, run.Phases, 8)
 	require.Positive(t, run.Phases[Deploy].Work.Requests)
 	require.Positive(t, run.Phases[Deploy].Work.ControllerKiB)
+	require.Positive(t, run.Phases[Relist].Work.Requests)
 	require.Zero(t, run.Redeployed)
 	for _, process := range []string{bench.ProcessController, bench.ProcessGateway, bench.ProcessAPIServer, bench.ProcessEtcd} {
 		require.Positive(t, run.PeakMB(process), process)
@@ -75,8 +76,8 @@ func TestResultsCompareOnlyFinishedPhases(t *testing.T) {
 func TestTheTableHasAColumnForEachSize(t *testing.T) {
 	run := func(clusters int, reconnectKiB float64) Run {
 		return Run{Clusters: clusters, Phases: map[string]Phase{
-			Idle:           {Seconds: 60, Work: &Work{Counters: bench.Counters{APIServerKiB: 600}, Seconds: 60}},
-			GatewayRestart: {Work: &Work{Counters: bench.Counters{APIServerKiB: 100 + reconnectKiB*float64(clusters)}, Seconds: 10}},
+			Idle:   {Seconds: 60, Work: &Work{Counters: bench.Counters{APIServerKiB: 600}, Seconds: 60}},
+			Relist: {Work: &Work{Counters: bench.Counters{APIServerKiB: 100 + reconnectKiB*float64(clusters)}, Seconds: 10}},
 		}}
 	}
 	var table strings.Builder

@@ -45,8 +45,13 @@ func (r Run) workFigures(phase string) []figure {
 		return per("idle cluster and minute", clusters*idle.Seconds/60)
 	case Relabel:
 		return []figure{{"controller allocations per unused label, KiB", max(work.ControllerKiB, 0) / relabels, nil}}
-	case GatewayRestart:
-		return []figure{{"API server allocations per reconnection, KiB", work.APIServerKiB / clusters, nil}}
+	case Relist:
+		return []figure{{"API server allocations per reconnection, KiB", r.reconnectionKiB(), nil}}
 	}
 	return nil
 }
+
+// relists is the number of agents that take part in a round of the phase Relist.
+func (r Run) relists() int { return min(r.Clusters, relistingAgents) }
+
+func (r Run) reconnectionKiB() float64 { return r.netWork(Relist).APIServerKiB / float64(r.relists()) }

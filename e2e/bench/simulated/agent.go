@@ -48,7 +48,7 @@ type Agent struct {
 type Activity struct {
 	// Synced is when it last started a watch with a complete list of its BundleDeployments.
 	Synced time.Time
-	// Heartbeat is when the latest one succeeded. Only StartWithRealHeartbeats sets it.
+	// Heartbeat is when the latest one succeeded. Only StartWithIntervals sets it.
 	Heartbeat time.Time
 	// Deployed counts the BundleDeployments that it has reported on. Redeployed counts their later versions and deletions.
 	Deployed, Redeployed int
@@ -79,9 +79,19 @@ func Start(ctx context.Context, values map[string]any, clientID string, heartbea
 	return a, nil
 }
 
-// StartWithRealHeartbeats is like Start, but runs the real agent's code for heartbeats and check-ins, with its retries. It
-// returns after the first heartbeat.
+// Intervals are those of an agent's regular writes. Zero is the default of a real agent.
+type Intervals struct{ Heartbeat, Checkin time.Duration }
+
+// StartWithRealHeartbeats is StartWithIntervals with the default check-in interval.
+//
+// Deprecated: Use StartWithIntervals.
 func StartWithRealHeartbeats(ctx context.Context, values map[string]any, clientID string, interval time.Duration) (*Agent, error) {
+	return StartWithIntervals(ctx, values, clientID, Intervals{Heartbeat: interval})
+}
+
+// StartWithIntervals is like Start, but runs the real agent's code for heartbeats and check-ins, with its retries. It
+// returns after the first heartbeat.
+func StartWithIntervals(ctx context.Context, values map[string]any, clientID string, intervals Intervals) (*Agent, error) {
 	session, err := join.Register(ctx, values, clientID)
 	if err != nil {
 		return nil, err
@@ -89,7 +99,8 @@ func StartWithRealHeartbeats(ctx context.Context, values map[string]any, clientI
 	a, first := &Agent{Session: session}, make(chan struct{})
 	closeFirst := sync.OnceFunc(func() { close(first) })
 	options := heartbeat.Options{
-		Interval: interval, Instance: clientID, Namespace: stage.SystemNamespace, Version: join.UserAgent,
+		Interval: intervals.Heartbeat, CheckinInterval: intervals.Checkin,
+		Instance: clientID, Namespace: stage.SystemNamespace, Version: join.UserAgent,
 		Clock: clock.RealClock{}, Random: rand.Float64,
 	}
 	listener := heartbeat.Listener{

@@ -48,6 +48,20 @@ func (a *Agent) watch(ctx context.Context) {
 	informer.RunWithContext(ctx)
 }
 
+// Relist sends the requests of a reconnection: it lists the BundleDeployments and starts a watch, which it then stops.
+func (a *Agent) Relist(ctx context.Context) error {
+	list, err := a.ListDeployments(ctx, a.DeploymentNamespace, metav1.ListOptions{})
+	if err != nil {
+		return err
+	}
+	w, err := a.WatchDeployments(ctx, a.DeploymentNamespace, metav1.ListOptions{ResourceVersion: list.ResourceVersion})
+	if err != nil {
+		return err
+	}
+	w.Stop()
+	return nil
+}
+
 func isRedeployment(old, bd *fleet.BundleDeployment) bool {
 	newVersion := old.Spec.DeploymentID != "" && old.Spec.DeploymentID != bd.Spec.DeploymentID
 	forced := old.Spec.Options.ForceSyncGeneration != bd.Spec.Options.ForceSyncGeneration

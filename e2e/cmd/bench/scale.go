@@ -25,6 +25,7 @@ const (
 	// Above largeHub clusters, the defaults are the settings that the sizing guide advises.
 	largeHub              = 5000
 	largeHubHeartbeat     = 3 * time.Minute
+	largeHubCheckin       = time.Hour
 	largeHubWorkspaceSize = 1000
 )
 
@@ -40,6 +41,7 @@ func scaleCommand() *cli.Command {
 			&cli.StringFlag{Name: "restarts", Usage: "sizes at which the servers are restarted: all, largest or none", Value: "all"},
 			&cli.DurationFlag{Name: "rest", Usage: "how long to observe the idle hub", Value: time.Minute},
 			&cli.DurationFlag{Name: "heartbeat", Usage: "interval of the agents' heartbeats", Value: time.Minute, DefaultText: "1m, and 3m above 5,000 clusters"},
+			&cli.DurationFlag{Name: "checkin", Usage: "interval of the agents' check-ins", DefaultText: "15m, and 1h above 5,000 clusters"},
 			&cli.UintFlag{Name: "workspace-size", Usage: "clusters in each workspace", DefaultText: "all, and 1,000 above 5,000 clusters"},
 			&cli.BoolFlag{Name: "profile", Usage: "write each phase's CPU and heap profiles to " + scale.ProfileDir},
 		),
@@ -106,12 +108,15 @@ func measureSizes(c *cli.Context, place *place) ([][]scale.Run, error) {
 			fmt.Printf("== %d agents, commit %s\n", n, s.machine.Commit)
 			o := scale.Options{
 				Hub: place.hubOptions(c, s), Clusters: n, Bundles: c.Int("b"), Concurrency: c.Int("concurrency"),
-				Heartbeat: c.Duration("heartbeat"), Rest: c.Duration("rest"), Profile: c.Bool("profile"),
+				Heartbeat: c.Duration("heartbeat"), Checkin: c.Duration("checkin"), Rest: c.Duration("rest"), Profile: c.Bool("profile"),
 				Restart: c.String("restarts") == "all" || c.String("restarts") == "largest" && n == slices.Max(sizes),
 			}
 			o.Hub.Gateway, o.WorkspaceSize = c.Bool("gateway"), int(c.Uint("workspace-size"))
 			if n > largeHub && !c.IsSet("heartbeat") {
 				o.Heartbeat = largeHubHeartbeat
+			}
+			if n > largeHub && !c.IsSet("checkin") {
+				o.Checkin = largeHubCheckin
 			}
 			if n > largeHub && !c.IsSet("workspace-size") {
 				o.WorkspaceSize = largeHubWorkspaceSize
