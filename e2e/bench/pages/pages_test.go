@@ -45,9 +45,10 @@ func TestResultsShowTheirMethodWithoutTheBaseline(t *testing.T) {
 }
 
 func TestCostsAreExtrapolatedFromTheTwoLargestSizes(t *testing.T) {
-	s := series{{10, 1}, {100, 120}, {1000, 300}}
+	s := series{{10, 1, 60}, {100, 120, 60}, {1000, 300, 60}}
 	require.InDelta(t, 2100, s.extrapolate(10_000), 1e-9)
-	require.InDelta(t, 5, series{{100, 6}, {1000, 5}}.extrapolate(10_000), 1e-9, "a cost does not fall")
+	require.InDelta(t, 5, series{{100, 6, 60}, {1000, 5, 60}}.extrapolate(10_000), 1e-9, "a cost does not fall")
+	require.InDelta(t, 1000, series{{4000, 800, 60}, {7000, 700, 180}}.extrapolate(10_000), 1e-9, "the sizes have different settings")
 }
 
 func TestCostTableSeparatesMeasurementsFromEstimates(t *testing.T) {

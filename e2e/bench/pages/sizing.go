@@ -72,7 +72,7 @@ func hubMillicores(cores map[string]float64) float64 {
 	return 1000 * (cores[controller] + cores[apiServer] + cores[etcd])
 }
 
-type point struct{ clusters, value float64 }
+type point struct{ clusters, value, heartbeatSeconds float64 }
 
 // series is a cost at each measured size, smallest first. Extrapolation needs two points.
 type series []point
@@ -81,7 +81,7 @@ func (c cost) measured(report scale.Report) series {
 	var s series
 	for _, run := range report.Runs {
 		if _, finished := run.Phases[c.phase]; finished {
-			s = append(s, point{float64(run.Clusters), c.of(run)})
+			s = append(s, point{float64(run.Clusters), c.of(run), run.HeartbeatSeconds})
 		}
 	}
 	return s
@@ -98,9 +98,13 @@ func (s series) cell(clusters float64) string {
 	return "*" + rounded(s.extrapolate(clusters)) + "*"
 }
 
-// slope is the cost of one more cluster, between the two largest sizes. A negative one would be noise.
+// slope is the cost of one more cluster, between the two largest sizes. A negative one would be noise. If they ran with different
+// settings, it is the average cost in the largest.
 func (s series) slope() float64 {
 	a, b := s[len(s)-2], s[len(s)-1]
+	if a.heartbeatSeconds != b.heartbeatSeconds {
+		return b.value / b.clusters
+	}
 	return max(0, (b.value-a.value)/(b.clusters-a.clusters))
 }
 

@@ -76,8 +76,9 @@ func TestResultsCompareOnlyFinishedPhases(t *testing.T) {
 func TestTheTableHasAColumnForEachSize(t *testing.T) {
 	run := func(clusters int, reconnectKiB float64) Run {
 		return Run{Clusters: clusters, Phases: map[string]Phase{
-			Idle:   {Seconds: 60, Work: &Work{Counters: bench.Counters{APIServerKiB: 600}, Seconds: 60}},
-			Relist: {Work: &Work{Counters: bench.Counters{APIServerKiB: 100 + reconnectKiB*float64(clusters)}, Seconds: 10}},
+			Idle:    {Seconds: 60, Work: &Work{Counters: bench.Counters{APIServerKiB: 6000}, Seconds: 60}},
+			Relabel: {Seconds: 20, Work: &Work{Counters: bench.Counters{APIServerKiB: 200}, Seconds: 20}},
+			Relist:  {Work: &Work{Counters: bench.Counters{APIServerKiB: 100 + reconnectKiB*float64(clusters)}, Seconds: 10}},
 		}}
 	}
 	var table strings.Builder

@@ -1,6 +1,10 @@
 package scale
 
-import "github.com/rancher/fleet/e2e/bench"
+import (
+	"slices"
+
+	"github.com/rancher/fleet/e2e/bench"
+)
 
 // Work is how far the hub's counters have advanced in some seconds.
 type Work struct {
@@ -54,4 +58,18 @@ func (r Run) workFigures(phase string) []figure {
 // relists is the number of agents that take part in a round of the phase Relist.
 func (r Run) relists() int { return min(r.Clusters, relistingAgents) }
 
-func (r Run) reconnectionKiB() float64 { return r.netWork(Relist).APIServerKiB / float64(r.relists()) }
+// reconnectionKiB subtracts the lowest idle load that was measured. A longer phase may include the API server's periodic check of
+// its cache, which the median round does not.
+func (r Run) reconnectionKiB() float64 {
+	round := r.Phases[Relist].Work
+	var idleRates []float64
+	for _, phase := range []string{Idle, Relabel} {
+		if work := r.Phases[phase].Work; work != nil {
+			idleRates = append(idleRates, work.APIServerKiB/work.Seconds)
+		}
+	}
+	if round == nil || len(idleRates) == 0 {
+		return 0
+	}
+	return (round.APIServerKiB - round.Seconds*slices.Min(idleRates)) / float64(r.relists())
+}
