@@ -12,7 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/rancher/fleet/e2e/count"
-	"github.com/rancher/fleet/e2e/lab"
 	"github.com/rancher/fleet/e2e/stage"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/names"
@@ -24,7 +23,7 @@ const rounds = 5
 // D06: the look for what the hub no longer has takes nothing from releases that it has, whatever they are called and
 // wherever they are, also where the agent knows them by their records alone.
 func TestACleanUpRemovesNoLiveRelease(t *testing.T) {
-	b := newBed(t, lab.WithAudit())
+	b := newBed(t)
 	b.cleanUpEvery("1s")
 	stop := b.agent()
 	bundles := make([]string, stage.Reduced(t, "releases:", 24, 200))
@@ -61,10 +60,10 @@ func TestACleanUpRemovesNoLiveRelease(t *testing.T) {
 	// One that the hub gave up while no agent was there is found, and it alone goes.
 	stop()
 	b.remove(bundles[0])
-	delete(live, "apps/many-0")
+	delete(live, b.apps+"/many-0")
 	b.agent()
 	stage.Eventually(t, "what nobody wants goes", func(context.Context) (bool, string, error) {
-		_, there := b.ofMany()["apps/many-0"]
+		_, there := b.ofMany()[b.apps+"/many-0"]
 		return !there, "it is there", nil
 	})
 	require.Equal(t, live, b.ofMany())
@@ -73,7 +72,7 @@ func TestACleanUpRemovesNoLiveRelease(t *testing.T) {
 // cleanUpEvery sets how often an agent looks.
 func (b *bed) cleanUpEvery(interval string) {
 	b.t.Helper()
-	_, err := b.Kube.CoreV1().ConfigMaps(agentNamespace).Create(stage.Context(b.t), &corev1.ConfigMap{
+	_, err := b.Kube.CoreV1().ConfigMaps(b.agentNamespace).Create(stage.Context(b.t), &corev1.ConfigMap{
 		ObjectMeta: metav1.ObjectMeta{Name: names.AgentConfigMap},
 		Data:       map[string]string{names.ConfigKey: fmt.Sprintf(`{"garbageCollectionInterval":%q}`, interval)},
 	}, metav1.CreateOptions{})

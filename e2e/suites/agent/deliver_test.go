@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/rancher/fleet/e2e/lab"
 	"github.com/rancher/fleet/e2e/stage"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 )
@@ -24,9 +25,9 @@ func TestTheLifeOfABundle(t *testing.T) {
 	uid := b.isReady("first")
 	b.isReady("second")
 
-	_, err := b.Kube.CoreV1().ConfigMaps("apps").Patch(stage.Context(b.t), "first", types.MergePatchType, []byte(`{"data":{"key":"spoilt"}}`), metav1.PatchOptions{})
+	_, err := b.Kube.CoreV1().ConfigMaps(b.apps).Patch(stage.Context(b.t), "first", types.MergePatchType, []byte(`{"data":{"key":"spoilt"}}`), metav1.PatchOptions{})
 	require.NoError(t, err)
-	stage.AwaitObject(t, b.Cluster, stage.ConfigMaps, "apps", "first", "drift is corrected", func(cm *corev1.ConfigMap) bool {
+	stage.AwaitObject(t, b.Cluster, stage.ConfigMaps, b.apps, "first", "drift is corrected", func(cm *corev1.ConfigMap) bool {
 		return cm.Data["key"] == "wanted"
 	})
 	assert.Equal(t, uid, b.isReady("first"))
@@ -47,19 +48,19 @@ func TestTheLifeOfABundle(t *testing.T) {
 func TestAHubThatIsTakenDownRemovesNothing(t *testing.T) {
 	for name, takeDown := range map[string]func(b *bed){
 		"the namespace is deleted": func(b *bed) {
-			require.NoError(b.t, b.Kube.CoreV1().Namespaces().Delete(stage.Context(b.t), clusterNamespace, metav1.DeleteOptions{}))
+			require.NoError(b.t, b.Kube.CoreV1().Namespaces().Delete(stage.Context(b.t), b.clusterNamespace, metav1.DeleteOptions{}))
 		},
 		"another of the same names takes its place": func(b *bed) {
-			require.NoError(b.t, b.Kube.CoreV1().Namespaces().Delete(stage.Context(b.t), clusterNamespace, metav1.DeleteOptions{}))
-			stage.AwaitDeleted(b.t, b.Cluster, stage.Namespaces, "", clusterNamespace)
-			b.namespace(clusterNamespace)
+			require.NoError(b.t, b.Kube.CoreV1().Namespaces().Delete(stage.Context(b.t), b.clusterNamespace, metav1.DeleteOptions{}))
+			stage.AwaitDeleted(b.t, b.Cluster, stage.Namespaces, "", b.clusterNamespace)
+			b.namespace(b.clusterNamespace)
 			b.grantPlace()
 		},
 		"the definition is deleted": func(b *bed) {
 			require.NoError(b.t, b.Dynamic.Resource(stage.Definitions).Delete(stage.Context(b.t), "bundledeployments.fleet.cattle.io", metav1.DeleteOptions{}))
 		},
 		"the rights are taken": func(b *bed) {
-			require.NoError(b.t, b.Kube.RbacV1().RoleBindings(clusterNamespace).Delete(stage.Context(b.t), account, metav1.DeleteOptions{}))
+			require.NoError(b.t, b.Kube.RbacV1().RoleBindings(b.clusterNamespace).Delete(stage.Context(b.t), account, metav1.DeleteOptions{}))
 			b.remove("app")
 		},
 	} {
@@ -67,7 +68,12 @@ func TestAHubThatIsTakenDownRemovesNothing(t *testing.T) {
 			if name == "the namespace is deleted" {
 				stage.RequireFull(t, "other cases also delete the namespace, and restart the agent without permissions")
 			}
-			b := newBed(t)
+			var b *bed
+			if name == "the definition is deleted" { // the other tests need the CRD
+				b = newBedOn(t, installHub(t, lab.New(t)))
+			} else {
+				b = newBed(t)
+			}
 			stop := b.agent()
 			b.deploy("app", nil)
 			uid := b.isReady("app")

@@ -11,7 +11,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/rancher/fleet/e2e/count"
-	"github.com/rancher/fleet/e2e/lab"
 	"github.com/rancher/fleet/e2e/stage"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 )
@@ -22,7 +21,7 @@ const failing = 5
 // C04: releases that are not ready, and whose workloads go on saying so, do not have the agent read Helm's records again:
 // neither theirs nor those of the others.
 func TestReleasesThatAreNotReadyAreNotReadAgainAndAgain(t *testing.T) {
-	b := newBed(t, lab.WithAudit())
+	b := newBed(t)
 	b.agent()
 	releases := stage.Reduced(t, "releases:", 2*failing, 200)
 	for i := range releases - failing {
@@ -40,7 +39,7 @@ func TestReleasesThatAreNotReadyAreNotReadAgainAndAgain(t *testing.T) {
 	for i, began := 0, time.Now(); time.Since(began) < window; i++ { // the observation window
 		for n := range failing {
 			patch := fmt.Sprintf(`{"status":{"conditions":[{"type":"Available","status":"False","message":"look %d"}]}}`, i)
-			_, err := b.Kube.AppsV1().Deployments("apps").Patch(stage.Context(b.t), fmt.Sprintf("failing-%d", n), types.MergePatchType, []byte(patch), metav1.PatchOptions{}, "status")
+			_, err := b.Kube.AppsV1().Deployments(b.apps).Patch(stage.Context(b.t), fmt.Sprintf("failing-%d", n), types.MergePatchType, []byte(patch), metav1.PatchOptions{}, "status")
 			require.NoError(t, err)
 		}
 		time.Sleep(500 * time.Millisecond) // between two changes of the workloads
@@ -61,7 +60,7 @@ func (b *bed) deployNeverReady(name string) {
 	b.isApplied(name, id)
 	id = strings.TrimSuffix(id, "1") + "2"
 	patch := fmt.Sprintf(`{"spec":{"deploymentID":%q,"stagedDeploymentID":%q}}`, id, id)
-	_, err := b.Dynamic.Resource(stage.BundleDeployments).Namespace(clusterNamespace).Patch(stage.Context(b.t), name, types.MergePatchType, []byte(patch), metav1.PatchOptions{})
+	_, err := b.Dynamic.Resource(stage.BundleDeployments).Namespace(b.clusterNamespace).Patch(stage.Context(b.t), name, types.MergePatchType, []byte(patch), metav1.PatchOptions{})
 	require.NoError(b.t, err)
 	b.isApplied(name, id)
 }
@@ -69,7 +68,7 @@ func (b *bed) deployNeverReady(name string) {
 // isApplied waits until a version is applied, and not ready.
 func (b *bed) isApplied(name, id string) {
 	b.t.Helper()
-	stage.AwaitObject(b.t, b.Cluster, stage.BundleDeployments, clusterNamespace, name, "applied", func(bd *fleet.BundleDeployment) bool {
+	stage.AwaitObject(b.t, b.Cluster, stage.BundleDeployments, b.clusterNamespace, name, "applied", func(bd *fleet.BundleDeployment) bool {
 		return !bd.Status.Ready && bd.Status.AppliedDeploymentID == id
 	})
 }
@@ -80,7 +79,7 @@ func (b *bed) requests(log *count.AuditLog) (records []string, workloads int) {
 	require.NoError(b.t, log.Read(func(e count.Entry) {
 		switch {
 		case e.UserAgent != "fleet-agent" || e.Verb == "watch":
-		case e.Resource == "deployments" && e.Namespace == "apps":
+		case e.Resource == "deployments" && e.Namespace == b.apps:
 			workloads++
 		case e.Resource == "secrets" && (e.Name == "" || strings.HasPrefix(e.Name, "sh.helm.")):
 			records = append(records, e.String()+" "+e.Name)
