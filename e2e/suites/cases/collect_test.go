@@ -24,7 +24,7 @@ const shortest = time.Minute
 // Requests that lead to nothing are collected with all that they were given; a cluster that is in use is left alone.
 func TestRequestsThatLeadToNothingGoAndLeaveNothing(t *testing.T) {
 	t.Parallel()
-	f, p := newFixture(t, map[string]any{"registration": map[string]any{"ttlUngranted": shortest.String()}}), stage.NewTenant()
+	f, p := secondFixture(t), stage.NewTenant()
 	f.manage(t, p, "stays")
 	f.agent(t, p, "agent-0")
 	f.connected(t, p, "stays")

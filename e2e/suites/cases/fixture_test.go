@@ -21,7 +21,7 @@ type fixture struct {
 	edge *stage.Cluster
 }
 
-var shared stage.SharedBed[fixture]
+var shared, second stage.SharedBed[fixture]
 
 // sharedFixture returns the fixture of the tests that affect only their own workspace. The hub does not register itself:
 // no test runs its agent, so the hub would keep redeploying it while tests count requests.
@@ -36,6 +36,20 @@ func sharedFixture(t *testing.T) *fixture {
 	if !f.Controller.Running() {
 		f.RunController(t)
 	}
+	return f
+}
+
+// secondFixture returns another shared hub for the same downstream cluster. It soon deletes unused ClusterRegistrations, and its
+// agents' grace period is longer than their leader's Lease, as in production.
+func secondFixture(t *testing.T) *fixture {
+	t.Helper()
+	f := second.Of(t, func() *fixture {
+		clusters := stage.SharedClusters(t, stage.Audited("second"), stage.Audited("edge"))
+		values := map[string]any{"registration": map[string]any{"ttlUngranted": shortest.String()}}
+		options := stage.HubOptions{Values: values, WithoutLocalCluster: true, Heartbeat: "10s", Election: election, Shared: true}
+		return &fixture{Fixture: stage.StartHub(t, clusters[0].ControlPlane, options), edge: clusters[1]}
+	})
+	f.ExplainFailure(t)
 	return f
 }
 

@@ -49,7 +49,7 @@ func TestOfSeveralAgentsThatStartAtOnceOneRegisters(t *testing.T) {
 func TestANewLeaderUsesTheStoredCredential(t *testing.T) {
 	t.Parallel()
 	// As in production, an agent's grace is longer than its lease: else the hub would heal what heals itself.
-	f, p := newFixture(t, map[string]any{"agentHeartbeatInterval": "10s"}), stage.NewTenant()
+	f, p := secondFixture(t), stage.NewTenant()
 	f.manage(t, p, "edge")
 	first := f.agent(t, p, "agent-0")
 	f.connected(t, p, "edge")

@@ -76,7 +76,7 @@ func TestOfTwoClustersWithOneAgentNamespaceTheFirstHasIt(t *testing.T) {
 // is to have the cluster back.
 func TestAClusterThatMovedToAnotherHubIsNotTakenBack(t *testing.T) {
 	first, p := sharedFixture(t), stage.NewTenant()
-	next := newFixture(t, map[string]any{"bootstrap": map[string]any{"enabled": false, "namespace": ""}})
+	next := secondFixture(t)
 	first.manage(t, p, "edge")
 	first.agent(t, p, "agent-0")
 	first.connected(t, p, "edge")
