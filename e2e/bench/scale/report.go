@@ -131,7 +131,7 @@ func (r Run) timeFigures(name string) []figure {
 		return []figure{
 			{"idle controller, cores", phase.Cores(bench.ProcessController), nil},
 			{"idle API server, cores", phase.Cores(bench.ProcessAPIServer), nil},
-			{"idle CPU of all hub processes per cluster, ms a minute", 60_000 * phase.hubCores() / float64(r.Clusters), r.atDefaultSettings(bench.AtMost(11.5))},
+			{"idle CPU of all hub processes per cluster, ms a minute", 60_000 * phase.hubCores() / float64(r.Clusters), bench.AtMost(11.5)},
 		}
 	case APIServerRestart:
 		return []figure{{"API server restart until it is ready, s", phase.Outage, nil}, {"API server restart until all agents watch, s", phase.Reached, bench.AtMost(300)}}

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	runTimeout = 4 * time.Hour
+	runTimeout = 3 * time.Hour
 	// stallTimeout fails a wait that makes no progress.
 	stallTimeout     = 10 * time.Minute
 	progressInterval = 15 * time.Second
