@@ -2,7 +2,6 @@ package summary
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
@@ -14,8 +13,6 @@ const (
 	MaxEntries = 10
 	// MaxSize bounds a summary, in bytes of JSON.
 	MaxSize = 128 << 10
-	// examples are how many drifted resources the text of a condition names.
-	examples = 4
 	// onEarlierVersion follows a cause that is not about the newest version.
 	onEarlierVersion = ", on an earlier version"
 )
@@ -98,9 +95,7 @@ func Merge(s *fleet.BundleSummary, other fleet.BundleSummary) {
 }
 
 // states are all that a summary counts.
-var states = []fleet.BundleState{
-	fleet.ErrApplied, fleet.WaitApplied, fleet.Modified, fleet.OutOfSync, fleet.Pending, fleet.NotReady, fleet.Ready,
-}
+var states = bdstatus.CountedStates
 
 func addExample(s *fleet.BundleSummary, example fleet.NonReadyResource) {
 	if len(s.NonReadyResources) < MaxEntries {
@@ -159,29 +154,8 @@ func WorstOf(s fleet.BundleSummary) fleet.BundleState {
 // ReadyCondition reports whether all entries are ready. Otherwise the text has one part for each state, the most urgent first,
 // as in "no such kind: ErrApplied(2) [Cluster ws/a and 1 more]". word says what the entries are: Cluster or Bundle.
 func ReadyCondition(s fleet.BundleSummary, word string) (ready bool, text string) {
-	var parts []string
-	described := map[fleet.BundleState]bool{fleet.Ready: true}
-	for _, entry := range slices.SortedStableFunc(slices.Values(s.NonReadyResources), bdstatus.CompareUrgency) {
-		if count := bdstatus.Count(s, entry.State); count > 0 && !described[entry.State] {
-			parts, described[entry.State] = append(parts, describe(entry, count, bdstatus.OthersLike(s, entry), word)...), true
-		}
-	}
-	for _, state := range states {
-		if count := bdstatus.Count(s, state); count > 0 && !described[state] {
-			parts = append(parts, fmt.Sprintf("%s(%d)", state, count))
-		}
-	}
-	return len(parts) == 0, joinWithin(parts, maxReadyMessage)
-}
-
-// describe keeps the name of the state, which Rancher looks for in the message. It adds the differences of drifted resources,
-// from which users write diff.comparePatches.
-func describe(entry fleet.NonReadyResource, count, others int, word string) []string {
-	parts := []string{fmt.Sprintf("%s: %s(%d) [%s %s]", bdstatus.CauseOf(entry), entry.State, count, word, bdstatus.AndMore(entry.Name, others))}
-	for _, m := range entry.ModifiedStatus[:min(len(entry.ModifiedStatus), examples)] {
-		parts = append(parts, m.String())
-	}
-	return parts
+	text, _ = bdstatus.ReadyMessage(s, word)
+	return text == "", text
 }
 
 // Bound makes a summary fit into MaxSize: details go until it does. Characters that JSON writes as six can make it larger

@@ -31,25 +31,6 @@ func shortened(text string, limit int) string {
 	return printable(conditions.Shorten(text, limit), limit)
 }
 
-// maxReadyMessage leaves room in a condition for what controllers append.
-const maxReadyMessage = conditions.MaxMessage - 128
-
-// joinWithin joins the first part and as many of the next as fit, so that none is cut.
-func joinWithin(parts []string, limit int) string {
-	var text string
-	for i, part := range parts {
-		switch {
-		case i == 0:
-			text = safetext.Shorten(part, limit)
-		case len(text)+len("; ")+len(part) <= limit:
-			text += "; " + part
-		default:
-			return text
-		}
-	}
-	return text
-}
-
 func modifiedOf(list []fleet.ModifiedStatus) []fleet.ModifiedStatus {
 	kept := slices.Clone(list[:min(len(list), maxDetails)])
 	for i := range kept {

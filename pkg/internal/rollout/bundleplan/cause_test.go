@@ -21,6 +21,7 @@ import (
 	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/internal/rollout/revision"
 	"github.com/rancher/fleet/pkg/policy"
+	"github.com/rancher/fleet/pkg/summary"
 	"github.com/rancher/fleet/pkg/target"
 )
 
@@ -159,7 +160,7 @@ func TestEachPairOfCauses(t *testing.T) {
 			assert.NotEmpty(t, forecast.Cause, "%s and %s", first, second)
 
 			p, c := plan.planner, &plan.planner.clusters[0]
-			entry := p.summaryEntry(c)
+			entry, _ := p.summaryEntry(c)
 			status := p.statusWait(c, forecast.Goal, entry.State)
 			assert.Contains(t, entry.Message, status.message)
 			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", first, second, stepName(forecast.Step), forecast.Cause,
@@ -211,4 +212,31 @@ func TestForecastOfAnInvalidRolloutKeepsTheDenial(t *testing.T) {
 	forecast, err := Preview(s, planTime, nil)
 	require.Error(t, err)
 	assert.Equal(t, CauseDenied, forecast.Clusters[edge].Cause)
+}
+
+func TestSummaryQuotesAgreesWithTheText(t *testing.T) {
+	longError := fleet.NonReadyResource{Name: "ws/failed", State: fleet.ErrApplied, Message: strings.Repeat("e", 500)}
+	// The second pause does not fit after the error, and the third is always shortened.
+	for _, length := range []int{20, 400, 700} {
+		for _, other := range append([]Cause{""}, allCauses...) {
+			s := snapshotWith(t, other)
+			s.Pauses = map[string]string{"ws": strings.Repeat("p", length)}
+			plan, _ := planAndForecast(t, s)
+			counts := plan.Report(0).status.Summary
+			counts.NonReadyResources = append([]fleet.NonReadyResource{longError}, counts.NonReadyResources...)
+			for failed := range 2 {
+				counts.ErrApplied = failed
+				_, text := summary.ReadyCondition(counts, "Cluster")
+				assert.Equal(t, strings.Contains(text, s.Pauses["ws"]), plan.planner.summaryQuotes(CauseWorkspacePause, counts), "%s: %s", other, text)
+			}
+		}
+	}
+}
+
+func TestReadyExplainsAHoldOnce(t *testing.T) {
+	for _, other := range []Cause{"", CauseOldAgent, CauseWorkspacePause, CauseBundlePaused} {
+		plan, _ := planAndForecast(t, snapshotWith(t, CauseHeld, other))
+		message := plan.Report(0).ready.message
+		assert.Equal(t, 1, strings.Count(message, plan.planner.holdReason()), "%s: %s", other, message)
+	}
 }

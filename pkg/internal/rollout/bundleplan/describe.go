@@ -101,8 +101,8 @@ func (p *planner) rolloutWait(c *cluster, goal *Target) wait {
 	return waitFor(CauseLimit, step.Wait)
 }
 
-// summaryEntry returns a cluster's entry in status.summary.
-func (p *planner) summaryEntry(c *cluster) summary.Entry {
+// summaryEntry returns a cluster's entry in status.summary, and its cause if that is a hold or comes from statusWait.
+func (p *planner) summaryEntry(c *cluster) (summary.Entry, Cause) {
 	_, t := p.goal(c)
 	want := t.DeploymentID
 	if c.hasVersion() && (p.Candidate.Bundle.Spec.Paused || t.Cluster.Spec.Paused) {
@@ -113,24 +113,36 @@ func (p *planner) summaryEntry(c *cluster) summary.Entry {
 		entry.State = fleet.Pending
 	}
 	if entry.State == fleet.Ready {
-		return entry
+		return entry, ""
 	}
 	late := entry.State == fleet.WaitApplied
 	switch w := p.statusWait(c, t, entry.State); {
 	case w.applies():
 		entry.Reason = cmp.Or(string(summaryReason(w.cause, t)), entry.Reason)
 		entry.Message = w.message
+		return entry, w.cause
 	case late && target.OffSchedule(t.Cluster):
 		entry.Reason = string(bdstatus.Schedule)
 		entry.Message = "waiting for the cluster's next Schedule window"
-	case entry.Message != "": // a hold, or what the agent reports
+	case hasProposal(t.Deployment):
+		return entry, CauseHeld
+	case entry.Message != "": // what the agent reports
 	case late && t.IsReleased() && bdstatus.IsOffline(t.Cluster):
 		entry.Reason = string(bdstatus.Offline)
 		entry.Message = bdstatus.OfflineCause(t.Cluster)
 	default:
 		entry.Message = p.plan.Rollout.Place[t.Key()].Wait
 	}
-	return entry
+	return entry, ""
+}
+
+// hasProposal reports whether the hub asks a user to confirm a BundleDeployment, which may be nil.
+func hasProposal(bd *fleet.BundleDeployment) bool {
+	if bd == nil {
+		return false
+	}
+	_, ok := decision.ProposalOf(bd)
+	return ok
 }
 
 // summaryReason returns the API's reason for a cause. It is empty if the entry keeps the reason of its BundleDeployment.
@@ -176,8 +188,8 @@ func (p *planner) stageReadiness(clusters readiness, counts fleet.BundleSummary)
 	switch {
 	case status.Reason == "", status.Reason == stages.ReasonRolledBack, progressing && len(p.stages.Closed) == 0, p.soakBlocksNoCluster():
 		return clusters
-	case progressing && p.pauseStopsStages():
-		return readiness{reason: clusters.reason, message: prependOnce(status.Message, clusters.message)}
+	case progressing && p.pauseStopsStages() && p.summaryQuotes(CauseWorkspacePause, counts):
+		return readiness{reason: clusters.reason, message: clusters.message}
 	case progressing, clusters.reason == fleet.BundleDeploymentReasonHeldAfterRestore:
 		return readiness{reason: clusters.reason, message: joinMessages(status.Message, clusters.message)}
 	case status.Reason != fleet.BundleReasonRolloutFailed && slices.ContainsFunc(counts.NonReadyResources, bdstatus.IsUnhealthy):
@@ -205,7 +217,10 @@ func (p *planner) clusterReadiness(counts fleet.BundleSummary) readiness {
 	switch {
 	case heldClusters > 0:
 		advice = cmp.Or(advice, fmt.Sprintf("they wait for the rollout: see `fleet bundle confirm %s --dry-run`", nameOf(p.History.Bundle)))
-		message = fmt.Sprintf("%d cluster(s) are held after a restore; %s", heldClusters, prependOnce(advice, message))
+		if !p.summaryQuotes(CauseHeld, counts) {
+			message = joinMessages(advice, message)
+		}
+		message = fmt.Sprintf("%d cluster(s) are held after a restore; %s", heldClusters, message)
 		return readiness{reason: fleet.BundleDeploymentReasonHeldAfterRestore, message: message}
 	case waitsForDependency && counts.ErrApplied+counts.NotReady == 0:
 		return readiness{ready: ready, reason: fleet.BundleDeploymentReasonWaitingForDependency, message: message}

@@ -68,7 +68,7 @@ func (p *planner) recentRemovals() RecentRemovals {
 		recent.paused = true // a restart must not end a pause
 		if status.RecentRemovals != nil {
 			recent.count = *status.RecentRemovals
-		} else {
+		} else { // an older release stored the count only in the message
 			recent.count = target.RecentRemovals(ready.Message)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/rancher/wrangler/v3/pkg/genericcondition"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -105,7 +104,7 @@ func (p *planner) summaryEntries() map[types.NamespacedName]summary.Entry {
 	entries := make(map[types.NamespacedName]summary.Entry, len(p.Places))
 	for i := range p.clusters {
 		c := &p.clusters[i]
-		entry := p.summaryEntry(c)
+		entry, _ := p.summaryEntry(c)
 		entry.Cluster = c.candidate.Cluster
 		entries[c.candidate.Key()] = entry
 	}
@@ -149,12 +148,19 @@ func (p *planner) withNotes(r readiness) readiness {
 	return r
 }
 
-// prependOnce puts a cause before the summary of the clusters, unless one of its examples already has that cause.
-func prependOnce(cause, clusters string) string {
-	if strings.Contains(clusters, cause) {
-		return clusters
-	}
-	return joinMessages(cause, clusters)
+// summaryQuotes reports whether the text of the summary has the whole message of a cause, so that Ready need not repeat it.
+func (p *planner) summaryQuotes(cause Cause, counts fleet.BundleSummary) bool {
+	_, quoted := bdstatus.ReadyMessage(counts, "Cluster")
+	return slices.ContainsFunc(quoted, func(example fleet.NonReadyResource) bool {
+		for i := range p.clusters {
+			if c := &p.clusters[i]; c.candidate.Key().String() == example.Name {
+				entry, reported := p.summaryEntry(c)
+				isShortened := len(example.Message) < len(entry.Message)
+				return reported == cause && !isShortened
+			}
+		}
+		return false
+	})
 }
 
 // soakBlocksNoCluster reports whether a soak is running that only decides whether the version becomes good.
