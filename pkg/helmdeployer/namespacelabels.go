@@ -183,7 +183,8 @@ func (m namespaceMetadata) mergeInto(live *corev1.Namespace, legacy bool) (updat
 			isRestored := field == "labels" && isPodSecurityLabel(key) && live.Annotations[replacedAnnotation(key)] == value
 			hasOtherOwner := others.Has(path) || m.declares(field, key) || key == corev1.LabelMetadataName
 			isDefaultName := isAsCreated && field == "labels" && key == nameLabel && value == live.Name
-			if !removable || isRestored || hasOtherOwner || isDefaultName || nsorigin.IsRecord(key) {
+			isSetByAgent := isRestored || isDefaultName || nsorigin.IsRecord(key)
+			if !removable || hasOtherOwner || isSetByAgent {
 				merged[key] = value
 			}
 		}

@@ -28,70 +28,101 @@ const (
 // applied. An operation that ignores its cancellation is abandoned: it blocks its bundle, but no worker.
 // retain is false if volumes are deleted immediately.
 func (r *Reconciler) runHelm(ctx context.Context, o observation, retain bool, operation func(context.Context) (helmdeployer.Release, error)) (helmdeployer.Release, error) {
-	began, timeout := r.Clock.Now(), r.Pace.Stuck
-	if o.bd != nil && o.bd.Spec.Options.Helm != nil { // for hooks, readiness and an atomic rollback
-		timeout += 3 * time.Duration(min(max(o.bd.Spec.Options.Helm.TimeoutSeconds, 0), maxTimeoutSeconds)) * time.Second
-	}
+	run := &helmRun{began: r.Clock.Now(), timeout: r.helmTimeout(o.bd), done: make(chan struct{})}
 	helmCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
-	deadline := time.NewTimer(timeout)
-	defer deadline.Stop()
-	var waitsFor atomic.Value
-	helmCtx = helmdeployer.OnProgress(helmCtx, func(message string) { waitsFor.Store(message) })
-	helmCtx, downloads := transfer.Track(helmCtx)
+	helmCtx = helmdeployer.OnProgress(helmCtx, func(message string) { run.waitsFor.Store(message) })
+	helmCtx, run.downloads = transfer.Track(helmCtx)
 	helmCtx = r.withConfigRetention(helmCtx, o.name)
 	if retain {
 		helmCtx = r.withRetention(helmCtx, o.name)
 	}
 	var release helmdeployer.Release
 	var err error
-	done := make(chan struct{})
 	go func() {
-		defer close(done)
+		defer close(run.done)
 		err = r.withHandover(helmCtx, o.session, o.name, func(ctx context.Context) (err error) {
 			release, err = operation(ctx)
 			return err
 		})
 	}()
+	timedOut := r.awaitHelm(ctx, o, run)
+	cancel()
+	if !closedWithin(run.done, r.Pace.Abandon) {
+		return helmdeployer.Release{}, r.abandonHelm(o.name, run)
+	}
+	if timedOut && err != nil {
+		return release, timeoutError{after: run.timeout, cause: err}
+	}
+	return release, err
+}
+
+// helmRun is a Helm operation in progress.
+type helmRun struct {
+	began   time.Time
+	timeout time.Duration
+	done    chan struct{}
+	// waitsFor holds its latest progress message.
+	waitsFor  atomic.Value
+	downloads *transfer.Downloads
+}
+
+// helmTimeout allows helm.timeoutSeconds for each of hooks, readiness and an atomic rollback. bd is nil for an uninstall.
+func (r *Reconciler) helmTimeout(bd *fleet.BundleDeployment) time.Duration {
+	if bd == nil || bd.Spec.Options.Helm == nil {
+		return r.Pace.Stuck
+	}
+	seconds := min(max(bd.Spec.Options.Helm.TimeoutSeconds, 0), maxTimeoutSeconds)
+	return r.Pace.Stuck + 3*time.Duration(seconds)*time.Second
+}
+
+// awaitHelm returns when the operation has finished, or should be canceled.
+func (r *Reconciler) awaitHelm(ctx context.Context, o observation, run *helmRun) (timedOut bool) {
+	deadline := time.NewTimer(run.timeout)
+	defer deadline.Stop()
 	ticker := time.NewTicker(r.Pace.Patience)
 	defer ticker.Stop()
-	timedOut := false
-	for waiting := true; waiting; {
-		waiting = false
+	for {
 		select {
-		case <-done:
+		case <-run.done:
+			return false
 		case <-deadline.C:
-			timedOut = true
+			return true
 		case <-ctx.Done():
-			closedWithin(done, r.Pace.Drain)
+			closedWithin(run.done, r.Pace.Drain)
+			return false
 		case <-ticker.C:
-			if downloads.IsActive() { // it has its own limits
-				deadline.Reset(timeout)
+			if run.downloads.IsActive() { // it has its own limits
+				deadline.Reset(run.timeout)
 			}
-			switch message, _ := waitsFor.Load().(string); {
-			case downloads.IsLong() && o.bd != nil:
-				waiting = r.keepDownloading(ctx, o, chartDownload)
-			case message != "":
-				waiting = r.keepWaiting(ctx, o, message)
-			default:
-				waiting = true
+			if !r.keepRunning(ctx, o, run) {
+				return false
 			}
 		}
 	}
-	if cancel(); closedWithin(done, r.Pace.Abandon) {
-		if timedOut && err != nil {
-			return release, timeoutError{after: timeout, cause: err}
-		}
-		return release, err
+}
+
+// keepRunning reports the operation's progress. It returns false if the operation is no longer needed.
+func (r *Reconciler) keepRunning(ctx context.Context, o observation, run *helmRun) bool {
+	switch message, _ := run.waitsFor.Load().(string); {
+	case run.downloads.IsLong() && o.bd != nil:
+		return r.keepDownloading(ctx, o, chartDownload)
+	case message != "":
+		return r.keepWaiting(ctx, o, message)
 	}
-	r.abandoned.set(o.name, began)
+	return true
+}
+
+// abandonHelm blocks the bundle until the operation finishes, and returns the error to report.
+func (r *Reconciler) abandonHelm(name string, run *helmRun) error {
+	r.abandoned.set(name, run.began)
 	go func() {
-		<-done
-		r.abandoned.delete(o.name)
-		r.queue.Add(o.name)
+		<-run.done
+		r.abandoned.delete(name)
+		r.queue.Add(name)
 	}()
 	r.Metrics.Stuck()
-	return helmdeployer.Release{}, fmt.Errorf("a Helm operation started at %s is stuck: the bundle is not reconciled until it finishes", stamp(began))
+	return fmt.Errorf("a Helm operation started at %s is stuck: the bundle is not reconciled until it finishes", stamp(run.began))
 }
 
 // keepWaiting reports a long wait. It returns false if a new version or a deletion makes the wait pointless.

@@ -135,7 +135,9 @@ func (o observation) pollAfter() time.Duration {
 	}
 	lacksAPIs := o.drift != nil && o.release != nil && len(o.release.MissingAPIs) > 0
 	followsManualChange := o.bd != nil && (o.manual.Superseded || o.manualErr != nil) // a pending operation may still fail
-	if lacksAPIs || followsManualChange || o.valuesFromErr != nil || o.drift != nil && o.drift.Unwatched {
+	lacksValues := o.valuesFromErr != nil
+	hasUnwatchedObjects := o.drift != nil && o.drift.Unwatched
+	if lacksAPIs || followsManualChange || lacksValues || hasUnwatchedObjects {
 		return o.pace.Unwatched
 	}
 	return 0

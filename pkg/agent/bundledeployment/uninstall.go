@@ -51,28 +51,46 @@ func (r *Reconciler) uninstall(ctx context.Context, o observation, d decision) (
 		o.log().Warnf("Removal is incomplete: %v", err)
 		err = nil
 	} else if err == nil && !o.removesAgent() && !o.keepsResources() {
-		var copies []resourceCopy
-		if copies, err = r.copiesOf(ctx, o.name); err == nil {
-			err = r.releaseCopies(ctx, o, slices.DeleteFunc(copies, func(c resourceCopy) bool { return differ(c.copiedTo, c.key()) }))
-		}
+		err = r.releaseOwnCopies(ctx, o)
 	}
-	if err == nil {
-		res.record, err = r.recordAfterUninstall(ctx, o)
+	if err != nil {
+		return r.failUninstall(o, err)
 	}
-	if err == nil {
-		o.session.deleted.delete(o.name)
-		r.enqueueConflicts(o.name)
-		if err := r.expireRemovedRecords(ctx, o.session); err != nil {
-			o.log().Warnf("Failed to delete the records of earlier uninstalls: %v", err)
-		}
-		if o.keepsResources() {
-			r.enqueueFailed()
-		}
-		if len(res.record.Terminating) > 0 {
-			res.after = r.Pace.SecondLook
-		}
-		return res
+	return r.finishUninstall(ctx, o)
+}
+
+// releaseOwnCopies releases the downstreamResources that were copied for the bundle.
+func (r *Reconciler) releaseOwnCopies(ctx context.Context, o observation) error {
+	copies, err := r.copiesOf(ctx, o.name)
+	if err != nil {
+		return err
 	}
+	return r.releaseCopies(ctx, o, slices.DeleteFunc(copies, func(c resourceCopy) bool { return differ(c.copiedTo, c.key()) }))
+}
+
+// finishUninstall records the removal, and requeues the bundles that may have waited for it.
+func (r *Reconciler) finishUninstall(ctx context.Context, o observation) result {
+	next, err := r.recordAfterUninstall(ctx, o)
+	if err != nil {
+		return r.failUninstall(o, err)
+	}
+	res := result{record: next}
+	o.session.deleted.delete(o.name)
+	r.enqueueConflicts(o.name)
+	if err := r.expireRemovedRecords(ctx, o.session); err != nil {
+		o.log().Warnf("Failed to delete the records of earlier uninstalls: %v", err)
+	}
+	if o.keepsResources() {
+		r.enqueueFailed()
+	}
+	if len(res.record.Terminating) > 0 {
+		res.after = r.Pace.SecondLook
+	}
+	return res
+}
+
+// failUninstall records the error, and decides when to retry.
+func (r *Reconciler) failUninstall(o observation, err error) (res result) {
 	r.Metrics.Removed(metrics.RemoveFailed)
 	res.record = o.failedRemoval(err.Error())
 	switch removal := &res.record.Removal; {

@@ -43,23 +43,41 @@ func Run(ctx context.Context, client *userclient.Client, o Options) error {
 	if err != nil {
 		return err
 	}
+	values, err := checkedValues(ctx, client, hub, hubChart, o)
+	if err != nil {
+		return err
+	}
+	if err := logPlan(client, hubChart, values, o); err != nil {
+		return err
+	}
+	if err := crds.Apply(ctx, crdChart, nil, o.Logf); err != nil {
+		return err
+	}
+	if err := crds.Wait(ctx, o.Timeout, o.Logf); err != nil {
+		return err
+	}
+	return applyHub(ctx, client, hub, hubChart, values, o)
+}
+
+// checkedValues tries the hub's values in a dry run, because invalid ones must not leave new CRDs with an old controller.
+func checkedValues(ctx context.Context, client *userclient.Client, hub *helmclient.Release, hubChart *chart.Chart, o Options) (chartutil.Values, error) {
 	ca, err := client.CA()
 	if err != nil {
-		return fmt.Errorf("reading the kubeconfig's CA: %w", err)
+		return nil, fmt.Errorf("reading the kubeconfig's CA: %w", err)
 	}
-	wasInstalled := hub.Current != nil
 	var previous chartutil.Values
 	if hub.Current != nil && !o.ResetValues {
 		previous = hub.Current.Config
 	}
 	values := hubValues(previous, o.Values, client.Config.Host, ca)
 	if err := checkImages(hub.Current, hubChart, values); err != nil {
-		return err
+		return nil, err
 	}
-	// Invalid values must not leave new CRDs with an old controller.
-	if err := hub.DryRun(ctx, hubChart, values); err != nil {
-		return err
-	}
+	return values, hub.DryRun(ctx, hubChart, values)
+}
+
+// logPlan names the hub, and warns about its values and its Kubernetes version.
+func logPlan(client *userclient.Client, hubChart *chart.Chart, values chartutil.Values, o Options) error {
 	o.Logf("Hub: %s, namespace %s. Agents connect to %s.", client.Config.Host, o.Namespace, text(values, registration.KeyAPIServerURL))
 	for _, warning := range warnings(hubChart, values) {
 		o.Logf("Warning: %s", warning)
@@ -71,12 +89,12 @@ func Run(ctx context.Context, client *userclient.Client, o Options) error {
 	if warning := oldKubernetesWarning(server.GitVersion); warning != "" {
 		o.Logf("Warning: %s", warning)
 	}
-	if err := crds.Apply(ctx, crdChart, nil, o.Logf); err != nil {
-		return err
-	}
-	if err := crds.Wait(ctx, o.Timeout, o.Logf); err != nil {
-		return err
-	}
+	return nil
+}
+
+// applyHub installs or upgrades the controllers, and waits until they lead if o.Wait is set.
+func applyHub(ctx context.Context, client *userclient.Client, hub *helmclient.Release, hubChart *chart.Chart, values chartutil.Values, o Options) error {
+	wasInstalled := hub.Current != nil
 	view, err := hubview.New(client.Config, o.Namespace)
 	if err != nil {
 		return err

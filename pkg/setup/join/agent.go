@@ -112,7 +112,9 @@ func findAgentNamespace(ctx context.Context, client *userclient.Client, expected
 		hasCluster := valuesAreFor(values, a.cluster)
 		hasClientID := a.hasClientID(textValue(values, clientIDValue))
 		// Another hub may use the same name, or the same cluster UID as the client ID.
-		isOwn := (hasCluster && (hasHub || hasClientID || isExpected)) || (hasClientID && a.cluster == "")
+		isRegisteredAsCluster := hasCluster && (hasHub || hasClientID || isExpected)
+		awaitsCredential := hasClientID && a.cluster == ""
+		isOwn := isRegisteredAsCluster || awaitsCredential
 		switch {
 		case isOwn && isExpected:
 			return expected, nil
