@@ -60,7 +60,8 @@ func (s agentSettings) values() map[string]any { return userfile.MergeValues(s.h
 // chartValues returns the settings of a new agent. Flags override the Cluster, which may be nil, and the Cluster overrides
 // the hub. The agent may need them to start, and the hub drops the adopted settings that a new agent does not report.
 func (op *operation) chartValues(cluster *fleet.Cluster, o AddOptions) (agentSettings, error) {
-	cluster = cmp.Or(cluster, fleet.NewCluster(op.Workspace, op.Name, fleet.Cluster{}))
+	cluster = cmp.Or(cluster, fleet.NewCluster(op.Workspace, op.Name, fleet.Cluster{})).DeepCopy()
+	cluster.Spec.AgentSchedulingCustomization = nil // the chart has no such values, so an error in it must not prevent a join
 	effective, usesHubPullSecrets, err := agentmanifest.Effective(cluster, op.hubSettings())
 	if err != nil {
 		return agentSettings{}, err
@@ -92,10 +93,10 @@ func (op *operation) chartValues(cluster *fleet.Cluster, o AddOptions) (agentSet
 	setValue(s.site, "fleetAgent.tolerations", spec.AgentTolerations)
 	setValue(s.site, "fleetAgent.hostNetwork", effective.HostNetwork)
 	// Helm would merge these two with the flags, key by key.
-	if !hasValue(flags, "fleetAgent.affinity") && !hasValue(flags, "fleetAgent.nodeSelector") {
+	if !overrides(flags, "fleetAgent.affinity") && !overrides(flags, "fleetAgent.nodeSelector") {
 		setValue(s.site, "fleetAgent.affinity", effective.Affinity)
 	}
-	if !hasValue(flags, "fleetAgent.resources") {
+	if !overrides(flags, "fleetAgent.resources") {
 		setValue(s.site, "fleetAgent.resources", effective.Resources)
 	}
 	setValue(s.site, "image.imagePullPolicy", adopted.ImagePullPolicy)
@@ -142,7 +143,7 @@ func (s agentSettings) setImage(effective agentmanifest.Options, flags map[strin
 	setValue(s.hub, "image.tag", tag)
 
 	clusterHasImage := effective.PrivateRepoURL != "" || effective.ImageRepository != ""
-	if !clusterHasImage || hasValue(flags, mirrorValue) || hasValue(flags, repositoryValue) {
+	if !clusterHasImage || overrides(flags, mirrorValue) || overrides(flags, repositoryValue) {
 		return nil
 	}
 	objects, err := agentmanifest.Objects(effective)
@@ -177,13 +178,19 @@ func (s agentSettings) addEnv(variables []corev1.EnvVar, flags map[string]any) {
 	}
 	extraEnv = slices.Clone(extraEnv)
 	given := extraEnvNames(flags)
+	setsOnlyNoProxy := overrides(flags, "noProxy") && !hasValue(flags, "proxy")
+	setsBoth := hasValue(flags, "noProxy") && overrides(flags, "proxy")
 	var derived []string
 	for path, variableNames := range variablesOfValue {
-		if hasValue(flags, path) {
+		isOverridden := overrides(flags, path)
+		if path == "noProxy" { // beside an empty proxy, it is unused
+			isOverridden = setsOnlyNoProxy || setsBoth
+		}
+		if isOverridden {
 			derived = append(derived, variableNames...)
 		}
 	}
-	if hasValue(flags, "noProxy") && !hasValue(flags, "proxy") && len(variables) > 0 && !slices.Contains(given, "NO_PROXY") {
+	if setsOnlyNoProxy && len(variables) > 0 && !slices.Contains(given, "NO_PROXY") {
 		// The chart ignores noProxy without its own value proxy.
 		extraEnv = append(extraEnv, corev1.EnvVar{Name: "NO_PROXY", Value: textValue(flags, "noProxy")})
 	}
@@ -238,7 +245,8 @@ func (op *operation) checkRules(o AddOptions) error {
 	}
 	adopted, err := agentoptions.Of(op.cluster)
 	if adopted.Restricted && value(o.AgentValues, "agent.rules") == nil {
-		return fmt.Errorf("the agent of Cluster %s has restricted permissions, which the hub does not store: pass agent.rules again with --values", op.key())
+		return fmt.Errorf("the agent of Cluster %s has restricted permissions, which the hub does not store: "+
+			"pass agent.rules again with --values, or set it to [] there for full access", op.key())
 	}
 	return err
 }
@@ -253,7 +261,14 @@ func textValue(values map[string]any, path string) string {
 	return text
 }
 
-// hasValue is also true for an empty value, with which a flag removes a setting.
+// overrides reports whether a flag replaces a setting of the Cluster, or removes it with null. An empty value does neither,
+// because every copy of the chart's values.yaml has those.
+func overrides(flags map[string]any, path string) bool {
+	given := value(flags, path)
+	return hasValue(flags, path) && (given == nil || !isEmpty(given))
+}
+
+// hasValue is also true for an empty value and for null.
 func hasValue(values map[string]any, path string) bool {
 	_, found, _ := unstructured.NestedFieldNoCopy(values, strings.Split(path, ".")...)
 	return found

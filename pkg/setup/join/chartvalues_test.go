@@ -12,6 +12,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/internal/registration/agentoptions"
+	"github.com/rancher/fleet/pkg/userfile"
 )
 
 func settingsOf(t *testing.T, op *operation, flags string) agentSettings {
@@ -63,7 +64,7 @@ func TestFlagsOverrideAdoptedVariables(t *testing.T) {
 	for flags, want := range map[string][3]string{
 		"":                            {"http://old", "old", "20s"},
 		"proxy=http://new":            {"http://new", "old", "20s"},
-		"proxy=":                      {"", "old", "20s"},
+		"proxy=null":                  {"", "old", "20s"},
 		"noProxy=new":                 {"http://old", "new", "20s"},
 		"agentHeartbeatInterval=1m0s": {"http://old", "old", "1m0s"},
 		"extraEnv[0].name=HTTPS_PROXY,extraEnv[0].value=new": {"new", "old", "20s"},
@@ -83,7 +84,7 @@ func TestDeclaredFieldsSurviveAJoinAndConflictsAreNamed(t *testing.T) {
 		"":                                    "",
 		"extraEnv[0].name=OTHER":              "",
 		"proxy=http://other":                  "spec.agentEnvVars",
-		"proxy=":                              "spec.agentEnvVars",
+		"proxy=null":                          "spec.agentEnvVars",
 		"fleetAgent.tolerations[0].key=other": "spec.agentTolerations",
 		"fleetAgent.hostNetwork=false":        "spec.hostNetwork",
 		mirrorValue + "=other:5000":           "spec.privateRepoURL",
@@ -106,4 +107,23 @@ func TestALargeCABundleOfTheClusterIsNotReported(t *testing.T) {
 	require.NoError(t, err)
 	assert.Less(t, len(report), maxReportedEnv)
 	assert.Contains(t, string(report), "http://proxy")
+}
+
+func TestEmptyValuesKeepTheClustersSettingsAndNullRemovesThem(t *testing.T) {
+	op := replacing(t, "proxy=http://old,noProxy=old,fleetAgent.nodeSelector.role=infra,fleetAgent.resources.limits.memory=1Gi,"+mirrorValue+"=site:5000")
+	copied, err := userfile.Values([]byte(`
+proxy: ""
+noProxy: .svc
+fleetAgent: {nodeSelector: {}, affinity: {}, resources: {}}
+global: {cattle: {systemDefaultRegistry: ""}}
+`))
+	require.NoError(t, err)
+	settings, err := op.chartValues(op.cluster, AddOptions{AgentValues: copied})
+	require.NoError(t, err)
+	rendered, err := renderAgent(settings)
+	require.NoError(t, err)
+	assert.Equal(t, render(t, op, "").options, rendered.options)
+
+	removed := render(t, op, "proxy=null,noProxy=null,fleetAgent.nodeSelector=null,fleetAgent.resources=null,"+mirrorValue+"=null")
+	assert.Equal(t, &fleet.AgentOptions{}, removed.options)
 }

@@ -26,6 +26,7 @@ import (
 
 const (
 	concurrentEnrollments = 20
+	maxNamedFailures      = 20
 	maxSettingsText       = 2000
 	// expiryTolerance is how much sooner than asked a file may expire, which saves a repeated run its writes.
 	expiryTolerance = 5 * time.Minute
@@ -46,6 +47,7 @@ type EnrollOptions struct {
 }
 
 // Enroll creates a token for each Cluster, and a file that installs an agent with it. t names only the hub.
+// A Cluster with invalid settings gets neither, and is reported in the error after the others have their files.
 func Enroll(ctx context.Context, t Target, clusters []*fleet.Cluster, o EnrollOptions) error {
 	hub, err := observeConfig(ctx, t)
 	if err != nil {
@@ -58,11 +60,12 @@ func Enroll(ctx context.Context, t Target, clusters []*fleet.Cluster, o EnrollOp
 		t.Logf("Warning: %s", warning)
 	}
 	// Bad values fail here, before any token exists.
-	sites, err := prepareSites(hub, clusters, o)
-	if err != nil {
-		return err
-	}
+	sites, invalid := prepareSites(hub, clusters, o)
 	defer logWarnings(sites, t.Logf)
+	return errors.Join(invalid, enrollSites(ctx, sites, o))
+}
+
+func enrollSites(ctx context.Context, sites []*site, o EnrollOptions) error {
 	each := func(step func(context.Context, *site) error) error {
 		group, ctx := errgroup.WithContext(ctx)
 		group.SetLimit(concurrentEnrollments)
@@ -91,21 +94,44 @@ type site struct {
 	warnings []string
 }
 
-func prepareSites(hub *operation, clusters []*fleet.Cluster, o EnrollOptions) (sites []*site, err error) {
+// prepareSites returns the sites whose settings are valid, and an error for the others.
+func prepareSites(hub *operation, clusters []*fleet.Cluster, o EnrollOptions) (sites []*site, _ error) {
+	given := AddOptions{AgentValues: o.AgentValues}
+	var failures []error
 	// Rendering is slow, and most sites have the same settings.
 	rendered := map[string]renderedAgent{}
-	for i, cluster := range clusters {
+	for _, cluster := range clusters {
 		s := &site{operation: &operation{Target: hub.Target, config: hub.config, cluster: cluster, replace: o.Replace}}
 		s.Workspace, s.Name = cluster.Namespace, cluster.Name
-		if i > 0 { // all clusters wait for the same things
+		if len(sites) > 0 { // all clusters wait for the same things
 			s.Logf = func(string, ...any) {}
 		}
-		if err := s.prepare(AddOptions{AgentValues: o.AgentValues}, rendered); err != nil {
+		switch err := s.prepare(given, rendered); {
+		case err == nil:
+			sites = append(sites, s)
+		case len(failures) == 0 && failsWithoutCluster(hub, given):
 			return nil, err
+		default:
+			failures = append(failures, err)
 		}
-		sites = append(sites, s)
 	}
-	return sites, nil
+	count := len(failures)
+	if count == 0 {
+		return sites, nil
+	}
+	if count > maxNamedFailures {
+		failures = append(failures[:maxNamedFailures], fmt.Errorf("and %d more", count-maxNamedFailures))
+	}
+	return sites, fmt.Errorf("%d cluster(s) got no file; correct their settings, and enroll them again:\n%w", count, errors.Join(failures...))
+}
+
+// failsWithoutCluster reports whether the flags or the hub's settings are invalid, which affects every site.
+func failsWithoutCluster(hub *operation, o AddOptions) bool {
+	settings, err := hub.chartValues(nil, o)
+	if err == nil {
+		_, err = renderAgent(settings)
+	}
+	return err != nil
 }
 
 func (s *site) prepare(o AddOptions, rendered map[string]renderedAgent) (err error) {
@@ -120,9 +146,11 @@ func (s *site) prepare(o AddOptions, rendered map[string]renderedAgent) (err err
 		return err
 	}
 	if _, found := rendered[string(document)]; !found {
-		if rendered[string(document)], err = renderAgent(s.settings); err != nil {
+		agent, err := renderAgent(s.settings)
+		if err != nil {
 			return fmt.Errorf("cluster %s: %w", s.key(), err)
 		}
+		rendered[string(document)] = agent
 	}
 	s.rendered = rendered[string(document)]
 	if len(o.AgentValues) > 0 {

@@ -66,6 +66,12 @@ func declared(name string) *enrolling {
 
 // enroll returns a file with a token that the hub has already issued.
 func (e *enrolling) enroll(t *testing.T, serial, flags string) []byte {
+	require.NoError(t, e.enrollAfter(t, nil, serial, flags))
+	return e.file
+}
+
+// enrollAfter also selects invalid Clusters, which must cause no request.
+func (e *enrolling) enrollAfter(t *testing.T, invalid []*fleet.Cluster, serial, flags string) error {
 	hub := kubetest.New(t)
 	target := Target{
 		Hub: clientOf(t, hub), SystemNamespace: names.DefaultSystemNamespace, Workspace: e.cluster.Namespace, Name: e.cluster.Name, Timeout: kubetest.Timeout,
@@ -90,7 +96,7 @@ func (e *enrolling) enroll(t *testing.T, serial, flags string) []byte {
 	hub.Put(secret)
 
 	e.log = ""
-	require.NoError(t, Enroll(t.Context(), target, []*fleet.Cluster{e.cluster}, EnrollOptions{
+	err = Enroll(t.Context(), target, append(invalid, e.cluster), EnrollOptions{
 		AgentValues: set(t, flags).AgentValues,
 		Write: func(_ string, file []byte) error {
 			e.file = file
@@ -102,10 +108,10 @@ func (e *enrolling) enroll(t *testing.T, serial, flags string) []byte {
 			}
 			return e.file, nil
 		},
-	}))
+	})
 	assert.Empty(t, hub.Writes(), "neither the Cluster nor its token changes")
 	assert.Len(t, hub.Requests(), 4, "the configuration, the token twice, and its Secret")
-	return e.file
+	return err
 }
 
 func newSecret(namespace, name string, data map[string][]byte) *corev1.Secret {
@@ -148,6 +154,28 @@ func TestSitesOfOneRunDoNotShareSettings(t *testing.T) {
 	south.Spec.PrivateRepoURL = "not a registry"
 	_, err = prepareSites(replacing(t, ""), []*fleet.Cluster{north, south}, EnrollOptions{})
 	assert.ErrorContains(t, err, "ws/south: spec.privateRepoURL")
+}
+
+func TestAnInvalidClusterDoesNotStopTheOthers(t *testing.T) {
+	north, south, shop := declared("north").cluster, declared("south").cluster, declared("shop")
+	north.Spec.PrivateRepoURL = "not a registry"
+	south.Spec.AgentTolerations = []corev1.Toleration{{Operator: "Sometimes"}}
+	// A file does not have this setting.
+	shop.cluster.Spec.AgentSchedulingCustomization = &fleet.AgentSchedulingCustomization{PodDisruptionBudget: &fleet.PodDisruptionBudgetSpec{MinAvailable: "many"}}
+
+	err := shop.enrollAfter(t, []*fleet.Cluster{north, south}, "a", "")
+	assert.ErrorContains(t, err, "2 cluster(s) got no file")
+	assert.ErrorContains(t, err, "ws/north: spec.privateRepoURL")
+	assert.ErrorContains(t, err, "ws/south: [spec.agentTolerations")
+	assert.Contains(t, string(shop.file), "Joins Cluster ws/shop")
+}
+
+func TestAnInvalidFlagIsReportedOnce(t *testing.T) {
+	clusters := []*fleet.Cluster{declared("north").cluster, declared("south").cluster}
+	sites, err := prepareSites(replacing(t, ""), clusters, EnrollOptions{AgentValues: set(t, "apiServerURL=ftp://hub").AgentValues})
+	assert.Empty(t, sites)
+	require.ErrorContains(t, err, "apiServerURL")
+	assert.NotContains(t, err.Error(), "south")
 }
 
 func TestTheJobKeepsOnlyTheAddressOfItsAPIServer(t *testing.T) {

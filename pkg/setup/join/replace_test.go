@@ -73,6 +73,7 @@ func TestARestrictedAgentIsNotReplacedByAnUnrestrictedOne(t *testing.T) {
 	const rules = "agent.rules[0].verbs={get},agent.rules[0].resources={deployments},agent.rules[0].apiGroups={apps}"
 	op := replacing(t, rules)
 	assert.ErrorContains(t, op.checkRules(AddOptions{}), "pass agent.rules again")
+	assert.NoError(t, op.checkRules(AddOptions{AgentValues: map[string]any{"agent": map[string]any{"rules": []any{}}}}))
 	assert.Equal(t, op.cluster, replaced(t, op, rules))
 }
 

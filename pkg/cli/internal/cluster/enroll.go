@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -106,18 +107,25 @@ func enrollClusters(c *cli.Context) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return fmt.Errorf("--dir: %w", err)
 	}
-	o.Write = func(name string, file []byte) error { return writePrivate(filepath.Join(dir, name+".yaml"), file) }
+	var written atomic.Int64
+	o.Write = func(name string, file []byte) error {
+		if err := writePrivate(filepath.Join(dir, name+".yaml"), file); err != nil {
+			return err
+		}
+		written.Add(1)
+		return nil
+	}
 	o.Read = func(name string) ([]byte, error) { return os.ReadFile(filepath.Join(dir, name+".yaml")) }
 	target := join.Target{
 		Hub: h.Kube, SystemNamespace: c.String(flags.SystemNamespace), Timeout: c.Duration(flags.Timeout),
 		Logf: func(format string, args ...any) { output.Note(c, format, args...) },
 	}
-	if err := join.Enroll(c.Context, target, clusters, o); err != nil {
-		return err
+	err = join.Enroll(c.Context, target, clusters, o)
+	if written.Load() > 0 {
+		output.Note(c, "Wrote %d file(s) to %s, which can be used until %s. Each contains a token, so keep them private.",
+			written.Load(), dir, time.Now().Add(o.TTL).Format(time.DateOnly))
 	}
-	output.Note(c, "Wrote %d file(s) to %s, which can be used until %s. Each contains a token, so keep them private.",
-		len(clusters), dir, time.Now().Add(o.TTL).Format(time.DateOnly))
-	return nil
+	return err
 }
 
 // enrollable skips the clusters of a selection that need no file. A named cluster that cannot get one is an error.
