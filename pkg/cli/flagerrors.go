@@ -11,9 +11,10 @@ import (
 
 // The standard library's flag package has no error types, and its messages do not say what a flag expects.
 var (
-	unknownFlagError  = lazyregexp.New(`^flag provided but not defined: -(.*)$`)
-	missingValueError = lazyregexp.New(`^flag needs an argument: -(.*)$`)
-	invalidValueError = lazyregexp.New(`^invalid (?:boolean )?value (".*") for (?:flag )?-([\w-]+): `)
+	unknownFlagError     = lazyregexp.New(`^flag provided but not defined: -(.*)$`)
+	missingValueError    = lazyregexp.New(`^flag needs an argument: -(.*)$`)
+	invalidValueError    = lazyregexp.New(`^invalid (?:boolean )?value (".*") for (?:flag )?-([\w-]+): `)
+	invalidVariableError = lazyregexp.New(`^could not parse (".*") as .* from environment variable "(\w+)" for flag ([\w-]+): `)
 )
 
 // explainFlagError turns an error of the flag parser into a usage error that names the fix.
@@ -32,6 +33,12 @@ func explainFlagError(c *cli.Context, err error, _ bool) error {
 		value, unquoteErr := strconv.Unquote(match[1])
 		if expected := expectedValue(flagNamed(c.Command, match[2])); expected != "" && unquoteErr == nil {
 			return exit.Usagef("%s is %.64q: it must be %s", withDashes(match[2]), value, expected)
+		}
+	}
+	if match := invalidVariableError.FindStringSubmatch(err.Error()); match != nil {
+		value, unquoteErr := strconv.Unquote(match[1])
+		if expected := expectedValue(flagNamed(c.Command, match[3])); expected != "" && unquoteErr == nil {
+			return exit.Usagef("the environment variable %s is %.64q: it must be %s", match[2], value, expected)
 		}
 	}
 	return &exit.UsageError{Err: err}

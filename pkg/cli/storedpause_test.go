@@ -83,6 +83,20 @@ func TestResumeFailsForAUserWhoMayOnlyReadTheNamespace(t *testing.T) {
 	assert.Contains(t, commandOutput(t, 1, "resume"), "fleet-approver")
 }
 
+func TestResumeWithPermissionOnlyForTheGitRepoRestriction(t *testing.T) {
+	h := newPausedHub(t)
+	h.identify("jane", forbids("/rolloutrequests", "/leases"), forbidsPatches("/api/v1/namespaces"))
+	commandOutput(t, 0, "resume")
+	assert.False(t, h.reconcilePause())
+	assert.Contains(t, commandOutput(t, 0, "resume"), "not paused")
+}
+
+func TestPauseExplainsAnInvalidEnvironmentVariable(t *testing.T) {
+	newPauseHub(t)
+	t.Setenv("FLEET_PAUSE_ANNOTATE_NAMESPACE", "yes")
+	assert.Contains(t, commandOutput(t, 2, "pause"), `FLEET_PAUSE_ANNOTATE_NAMESPACE is "yes": it must be true or false`)
+}
+
 func TestPauseOutlastsAResumeThatTheHubHasNotConfirmed(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		h := newPausedHub(t)

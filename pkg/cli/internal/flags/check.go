@@ -1,6 +1,8 @@
 package flags
 
 import (
+	"strings"
+
 	"github.com/urfave/cli/v2"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/validation"
@@ -46,10 +48,15 @@ func CheckNamespace(c *cli.Context) error {
 
 // CheckName validates the name of an object. what says where the name was given.
 func CheckName(what, name string) error {
-	if problems := validation.IsDNS1123Subdomain(name); len(problems) > 0 {
-		return exit.Usagef("%s %.64q is invalid: use at most %d lower-case letters, digits, dashes and dots", what, name, validation.DNS1123SubdomainMaxLength)
+	if len(validation.IsDNS1123Subdomain(name)) == 0 {
+		return nil
 	}
-	return nil
+	var suggestion string
+	if lower := strings.ToLower(name); len(validation.IsDNS1123Subdomain(lower)) == 0 {
+		suggestion = "; did you mean " + lower + "?"
+	}
+	return exit.Usagef("%s %.64q is invalid: use at most %d lower-case letters, digits, dashes and dots%s",
+		what, name, validation.DNS1123SubdomainMaxLength, suggestion)
 }
 
 // CheckTimeout validates --timeout.

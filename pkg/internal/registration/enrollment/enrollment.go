@@ -3,6 +3,7 @@ package enrollment
 
 import (
 	"errors"
+	"fmt"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
@@ -32,7 +33,7 @@ func isPinned(c *fleet.Cluster) bool { return c.Annotations[names.IdentityAnnota
 
 var (
 	errDeleted          = errors.New("is being deleted")
-	errRevoked          = errors.New("is revoked: run `fleet cluster readmit` first")
+	errRevoked          = errors.New("is revoked")
 	errManagerInitiated = errors.New("is manager-initiated, so the hub installs its agent: use `fleet cluster add`")
 	errManagedElsewhere = errors.New("is managed by another program")
 )
@@ -54,6 +55,8 @@ func whyNotAgentInitiated(c *fleet.Cluster) error {
 // Check returns why a Cluster gets no file, as the rest of a sentence that starts with its name.
 func Check(c *fleet.Cluster, replace bool) error {
 	switch err := whyNotAgentInitiated(c); {
+	case errors.Is(err, errRevoked):
+		return fmt.Errorf("%w: run `fleet cluster readmit %s -n %s` first", err, c.Name, c.Namespace)
 	case err != nil:
 		return err
 	case c.Spec.ClientID == "":
