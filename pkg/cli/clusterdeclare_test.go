@@ -86,6 +86,34 @@ func TestDeclareWarnsAboutDamagedCells(t *testing.T) {
 	assert.Contains(t, out, `line 3, column 3 (till): the cell may be damaged. "1.23457E+11"`)
 }
 
+func TestDeclareReadsHeadingsWithAnEqualsSign(t *testing.T) {
+	h := hubWithLabels(t)
+	command := declare(t, "name,env,till,open=till,sum=\nshop,prod,1,2,3\n")
+	commandOutput(t, 0, command+" --value open=till --value sum= --value key=open=till")
+	assert.Equal(t, map[string]any{"till": "1", "open=till": "2", "sum=": "3", "key": "2"}, h.declared("shop").Spec.TemplateValues.Data)
+}
+
+func TestDeclareDoesNotNormalizeDamagedCells(t *testing.T) {
+	h := hubWithLabels(t)
+	command := declare(t, "name,env,till\n#REF!,prod,1\ntwo,#N/A,2\n1.23457E+11,prod,3\n")
+	for _, flag := range []string{"", " --normalize"} {
+		out := commandOutput(t, 1, command+flag)
+		assert.Contains(t, out, `(name): "#REF!" is a spreadsheet's error`)
+		assert.Contains(t, out, `(env): "#N/A" is a spreadsheet's error`)
+		assert.Contains(t, out, `(name): "1.23457E+11" looks like a long number`)
+	}
+	assert.Empty(t, h.Writes())
+	assert.Contains(t, commandOutput(t, 0, declare(t, "name,env,till\nMar-01,prod,1\n")+" --normalize"), "to mar-01")
+}
+
+func TestEnrollErrorsNameTheCluster(t *testing.T) {
+	h := hubWithLabels(t)
+	h.put("Cluster", fleet.NewCluster("fleet-default", "s001", fleet.Cluster{Spec: fleet.ClusterSpec{Revoked: true}}))
+	dir := " --dir " + t.TempDir()
+	assert.Contains(t, commandOutput(t, 2, "cluster enroll S001"+dir), "did you mean s001?")
+	assert.Contains(t, commandOutput(t, 1, "cluster enroll s001"+dir), "is revoked: run `fleet cluster readmit s001 -n fleet-default` first")
+}
+
 func TestPreviewsNoteACellThatParsingChanges(t *testing.T) {
 	h := hubWithLabels(t)
 	bundle := aBundle(configMapYAML)

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -128,20 +129,15 @@ func readDeclarations(c *cli.Context) ([]declaration, error) {
 	if path == "" {
 		return nil, exit.Usagef("name the CSV file with -f")
 	}
-	wanted, err := columnsOf(c)
+	file, err := readSheetFile(path)
 	if err != nil {
 		return nil, err
 	}
-	var from io.Reader = os.Stdin
-	if path != "-" {
-		file, err := os.Open(path)
-		if err != nil {
-			return nil, err
-		}
-		defer file.Close()
-		from = file
+	wanted, err := columnsOf(c, file)
+	if err != nil {
+		return nil, err
 	}
-	read, err := sheet.Read(from, wanted.headings())
+	read, err := sheet.Read(bytes.NewReader(file), wanted.headings())
 	if missing, ok := errors.AsType[*sheet.MissingColumnError](err); ok && missing.Heading == wanted.name {
 		return nil, fmt.Errorf("%s: %w; --%s chooses the column for names", path, err, flagNameColumn)
 	}
@@ -160,6 +156,18 @@ func readDeclarations(c *cli.Context) ([]declaration, error) {
 	}
 	printNormalized(c, rows)
 	return rows, nil
+}
+
+// readSheetFile stops one byte after the size limit, which sheet.Read then reports.
+func readSheetFile(path string) (_ []byte, err error) {
+	file := os.Stdin
+	if path != "-" {
+		if file, err = os.Open(path); err != nil {
+			return nil, err
+		}
+		defer file.Close()
+	}
+	return io.ReadAll(io.LimitReader(file, sheet.MaxBytes+1))
 }
 
 // printNormalized shows each distinct change once.

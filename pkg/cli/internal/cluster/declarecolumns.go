@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 	"k8s.io/apimachinery/pkg/util/validation"
 
+	"github.com/rancher/fleet/pkg/cli/internal/cluster/sheet"
 	"github.com/rancher/fleet/pkg/cli/internal/exit"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -28,19 +29,19 @@ type columns struct {
 // column gives its cells to the label or template value with a key.
 type column struct{ key, heading string }
 
-func columnsOf(c *cli.Context) (columns, error) {
-	labels, labelErr := parseColumns(c, "label")
-	values, valueErr := parseColumns(c, "value")
+func columnsOf(c *cli.Context, file []byte) (columns, error) {
+	labels, labelErr := parseColumns(c, "label", file)
+	values, valueErr := parseColumns(c, "value", file)
 	wanted := columns{name: c.String(flagNameColumn), labels: labels, values: values, normalize: c.Bool(flagNormalize)}
 	return wanted, cmp.Or(labelErr, valueErr, wanted.check())
 }
 
-// parseColumns reads a flag whose values are COLUMN or KEY=COLUMN.
-func parseColumns(c *cli.Context, flag string) (parsed []column, _ error) {
+// parseColumns reads a flag whose values are COLUMN or KEY=COLUMN. A text that is a heading in the file is not split.
+func parseColumns(c *cli.Context, flag string, file []byte) (parsed []column, _ error) {
 	for _, text := range c.StringSlice(flag) {
 		key, heading, hasKey := strings.Cut(text, "=")
-		if !hasKey {
-			heading = key
+		if !hasKey || sheet.HasColumns(file, c.String(flagNameColumn), text) {
+			key, heading = text, text
 		}
 		if key == "" || strings.TrimSpace(heading) == "" {
 			return nil, exit.Usagef("--%s needs the name of a column, or KEY=COLUMN", flag)

@@ -66,6 +66,11 @@ func (c columns) declaration(row sheet.Row) (declaration, error) {
 	if d.name.Text == "" {
 		return d, d.name.Errorf("the cell is empty: name the cluster, or remove the row")
 	}
+	for _, cell := range row[:1+len(c.labels)] { // normalizing would hide the damage
+		if err := cell.CheckIntact(); err != nil {
+			return d, err
+		}
+	}
 	name, canNormalize := sheet.ValidName(d.name.Text)
 	switch {
 	case !canNormalize:

@@ -9,20 +9,19 @@ import (
 // maxDamageWarnings limits the cells that are named for each column.
 const maxDamageWarnings = 5
 
+var (
+	// The names of errors are translated. Most end in ! or ?, and those for #N/A do not.
+	formulaError  = lazyregexp.New(`^(#[¡¿]?\p{Lu}[\p{Lu}0-9/_. ]*[!?]|#\p{Lu}/\p{Lu}|#NV|#YOK|#GETTING_DATA|Err:[57]\d\d)$`)
+	roundedNumber = lazyregexp.New(`^-?\d([.,]\d+)?[Ee]\+\d{2,3}$`)
+)
+
 // damages are what spreadsheets save in place of a cell's content.
 var damages = []struct {
 	pattern *lazyregexp.Regexp
 	problem string
 }{
-	{
-		// The names of errors are translated. Most end in ! or ?, and those for #N/A do not.
-		lazyregexp.New(`^(#[¡¿]?\p{Lu}[\p{Lu}0-9/_. ]*[!?]|#\p{Lu}/\p{Lu}|#NV|#YOK|#GETTING_DATA|Err:[57]\d\d)$`),
-		"is a spreadsheet's error: correct the formula",
-	},
-	{
-		lazyregexp.New(`^-?\d([.,]\d+)?[Ee]\+\d{2,3}$`),
-		"looks like a long number that a spreadsheet has rounded: format the column as text, and enter it again",
-	},
+	{formulaError, "is a spreadsheet's error: correct the formula"},
+	{roundedNumber, "looks like a long number that a spreadsheet has rounded: format the column as text, and enter it again"},
 	{
 		lazyregexp.New(`^#{3,}$`),
 		"is what a spreadsheet shows for a value that does not fit: widen the column, or format it as text",
@@ -57,6 +56,14 @@ func (s Sheet) Damaged() (warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("%d more cells may be damaged", omitted))
 	}
 	return warnings
+}
+
+// CheckIntact fails if a spreadsheet has lost the cell's content. What looks like a date passes, because Mar-01 can be a name.
+func (c Cell) CheckIntact() error {
+	if formulaError.MatchString(c.Text) || roundedNumber.MatchString(c.Text) {
+		return c.Errorf("%.60q %s", c.Text, damageOf(c.Text))
+	}
+	return nil
 }
 
 func damageOf(text string) string {

@@ -73,6 +73,15 @@ func Read(from io.Reader, headings []string) (Sheet, error) {
 	return sheet, nil
 }
 
+// HasColumns reports whether a file has a header with all these headings.
+func HasColumns(data []byte, headings ...string) bool {
+	text, _, err := decode(data)
+	if err == nil {
+		_, err = findTable(text, headings)
+	}
+	return err == nil
+}
+
 // table is a reader that has just read a row which may be the header.
 type table struct {
 	reader   *csv.Reader
