@@ -95,10 +95,11 @@ func (v chartValues) enables(dependency *chart.Dependency) bool {
 	return !hasFalseTag
 }
 
-// chartInspector reads the charts in a bundle's files, each at most once.
+// chartInspector reads a chart in a bundle's files and its subcharts, each at most once.
 type chartInspector struct {
 	files  *fileSet
 	charts map[string]inspectedChart
+	named  *namedTemplates
 }
 
 type inspectedChart struct {
@@ -132,7 +133,7 @@ func (in chartInspector) createsObjects(dir, file string, values chartValues) bo
 	data := in.files.data[path.Join(dir, file)]
 	switch folder, rest, _ := strings.Cut(file, "/"); folder {
 	case "templates":
-		return !strings.HasSuffix(file, "NOTES.txt") && templateCreatesObjects(data, values)
+		return !strings.HasSuffix(file, "NOTES.txt") && templateCreatesObjects(data, values, in.named)
 	case "crds":
 		return manifestName.MatchString(file) && hasDeployedObject(textOf(data))
 	case "charts":
@@ -168,17 +169,16 @@ func enabledName(parent *chart.Metadata, subchart inspectedChart, values chartVa
 	return subchart.metadata.Name
 }
 
-func templateCreatesObjects(data []byte, values chartValues) bool {
+func templateCreatesObjects(data []byte, values chartValues, named *namedTemplates) bool {
 	if len(data) > maxInspectedTemplate {
 		return false
 	}
-	tree := parse.New("")
-	tree.Mode = parse.SkipFuncCheck
-	if _, err := tree.Parse(textOf(data), "", "", map[string]*parse.Tree{}); err != nil || slices.ContainsFunc(tree.Root.Nodes, callsFail) {
+	root, _, err := parseTemplate(data)
+	if err != nil || slices.ContainsFunc(root.Nodes, callsFail) {
 		return true // it fails every deployment, and the agent's error cannot name the .helmignore
 	}
 	var text strings.Builder
-	writeKnownText(&text, tree.Root, values)
+	writeKnownText(&text, root, &values, named)
 	return hasDeployedObject(text.String())
 }
 
@@ -187,8 +187,8 @@ func callsFail(node parse.Node) bool {
 	return isAction && action.Pipe.Cmds[0].Args[0].String() == "fail"
 }
 
-// writeKnownText writes the literal text that a template is known to print.
-func writeKnownText(out *strings.Builder, list *parse.ListNode, values chartValues) {
+// writeKnownText writes the literal text that a template is known to print. values is nil if they are unknown.
+func writeKnownText(out *strings.Builder, list *parse.ListNode, values *chartValues, named *namedTemplates) {
 	if list == nil {
 		return
 	}
@@ -196,20 +196,24 @@ func writeKnownText(out *strings.Builder, list *parse.ListNode, values chartValu
 		switch node := node.(type) {
 		case *parse.TextNode:
 			out.Write(node.Text)
+		case *parse.ActionNode:
+			named.writeInclude(out, node.Pipe, values)
+		case *parse.TemplateNode:
+			named.writeCall(out, node.Name, cmp.Or(node.Pipe, &parse.PipeNode{}).String(), values)
 		case *parse.IfNode:
-			writeKnownText(out, chosenBranch(&node.BranchNode, values), values)
+			writeKnownText(out, chosenBranch(&node.BranchNode, values), values, named)
 		case *parse.WithNode:
-			writeKnownText(out, chosenBranch(&node.BranchNode, values), values)
+			writeKnownText(out, chosenBranch(&node.BranchNode, values), values, named)
 		case *parse.RangeNode:
-			writeKnownText(out, chosenBranch(&node.BranchNode, values), values)
+			writeKnownText(out, chosenBranch(&node.BranchNode, values), values, named)
 		}
 	}
 }
 
 // chosenBranch returns nil unless the condition has the form .Values.a.b.
-func chosenBranch(branch *parse.BranchNode, values chartValues) *parse.ListNode {
+func chosenBranch(branch *parse.BranchNode, values *chartValues) *parse.ListNode {
 	commands := branch.Pipe.Cmds
-	if len(commands) != 1 || len(commands[0].Args) != 1 {
+	if values == nil || len(commands) != 1 || len(commands[0].Args) != 1 {
 		return nil
 	}
 	field, isField := commands[0].Args[0].(*parse.FieldNode)

@@ -24,6 +24,10 @@ func TestOnlyListedFilesThatAreDeployedAreReported(t *testing.T) {
 			"charts/db/Chart.yaml": chartYAML("db", "1.0.0"), "charts/db/" + file: template,
 		}
 	}
+	const include = `{{ include "a" . }}`
+	calling := func(call, body string) tree {
+		return tree{file: call, "templates/_helpers.tpl": `{{ define "a" }}` + body + "{{ end }}", "values.yaml": enabled}
+	}
 	for name, test := range map[string]struct {
 		files    tree
 		warnings int
@@ -42,6 +46,16 @@ func TestOnlyListedFilesThatAreDeployedAreReported(t *testing.T) {
 		"subchart's test":        {withSubchart("", "", listedTest), 0},
 		"subchart's condition":   {withSubchart("condition: debug.enabled", disabled, listedPod), 0},
 		"subchart's tag":         {withSubchart("tags: [a]", "tags: {a: false}", listedPod), 0},
+
+		"included object":             {calling(include, optionalPod), 1},
+		"indented include":            {calling(`---{{ include "a" (list . 1) | nindent 0 }}`, listedPod), 1},
+		"template action":             {calling(`{{ template "a" $ }}`, optionalPod), 1},
+		"included from a library":     {tree{file: include, "charts/lib/Chart.yaml": chartYAML("lib", "1.0.0"), "charts/lib/templates/_a.tpl": `{{ define "a" }}` + listedPod + "{{ end }}"}, 1},
+		"included test":               {calling(include, listedTest), 0},
+		"included hook annotation":    {calling(listedPod+`  annotations: {{- include "a" . | nindent 4 }}`, "helm.sh/hook: test"), 0},
+		"include with other values":   {calling(`{{ include "a" (dict "Values" .Values.other) }}`, optionalPod), 0},
+		"include that is not printed": {calling(`{{ $a := include "a" . }}# {{ include "a" . | sha256sum }}`, listedPod), 0},
+		"recursive include":           {calling(include, include+include), 0},
 
 		"object":                   {tree{file: listedPod}, 1},
 		"JSON":                     {tree{file: `{"apiVersion": "v1", "kind": "Pod"}`}, 1},
@@ -75,16 +89,18 @@ func TestATemplateCreatesObjectsIfAnyOfItsDocumentsDoes(t *testing.T) {
 			text += part + "\n---\n"
 			want = want || part == listedPod
 		}
-		require.Equal(t, want, templateCreatesObjects([]byte(text), chartValues{}), text)
+		require.Equal(t, want, templateCreatesObjects([]byte(text), chartValues{}, &namedTemplates{}), text)
 	}
 }
 
 func FuzzTemplateCreatesObjects(f *testing.F) {
 	f.Add(optionalPod)
 	f.Add(listedTest)
+	f.Add(`{{ define "a" }}{{ template "a" }}{{ end }}{{ include "a" . }}`)
 	f.Fuzz(func(t *testing.T, text string) {
 		values := chartValues{shared: []map[string]any{{"debug": true}}}
-		if templateCreatesObjects([]byte(text), values) {
+		named := readNamedTemplates(&fileSet{data: map[string][]byte{"templates/a.yaml": []byte(text)}}, ".")
+		if templateCreatesObjects([]byte(text), values, named) {
 			assert.Regexp(t, `kind|\{\{`, textOf([]byte(text)))
 		}
 	})

@@ -147,7 +147,7 @@ func (b *builder) readHelmIgnoreOption(spec *fleet.BundleSpec) {
 
 // reportListedFiles warns about the listed files that create objects. Agents cannot, because a Bundle has no .helmignore.
 func (b *builder) reportListedFiles(spec *fleet.BundleSpec) {
-	inspector := chartInspector{files: b.files, charts: map[string]inspectedChart{}}
+	inspectors := map[string]chartInspector{}
 	values := valuesOf(spec)
 	size := 0
 	for _, dest := range slices.Sorted(maps.Keys(b.listed)) {
@@ -159,7 +159,10 @@ func (b *builder) reportListedFiles(spec *fleet.BundleSpec) {
 		}
 		b.listedTemplates = append(b.listedTemplates, file.name)
 		chart := path.Clean(strings.TrimSuffix(dest, inner))
-		if len(b.warnings) < maxWarnings && inspector.createsObjects(chart, inner, values) {
+		if _, found := inspectors[chart]; !found {
+			inspectors[chart] = chartInspector{files: b.files, charts: map[string]inspectedChart{}, named: readNamedTemplates(b.files, chart)}
+		}
+		if len(b.warnings) < maxWarnings && inspectors[chart].createsObjects(chart, inner, values) {
 			b.warnAbout(diagnostic.Diagnostic{File: file.name},
 				"%.200q is deployed although the chart's .helmignore lists it: to leave it out, %s", file.name, setApplyHelmIgnore)
 		}
