@@ -42,7 +42,7 @@ func (op *operation) objectConflict(id cluster.ObjectID, owner Owner) error {
 
 // ownershipAdvice warns about a Namespace, because it may hold other people's workloads.
 func ownershipAdvice(id cluster.ObjectID, alternative string) string {
-	if id.Kind == "Namespace" {
+	if id.Group == "" && id.Kind == "Namespace" {
 		return "deploy the bundle without it first, and then add it. With helm.takeOwnership, removing the bundle deletes everything in it"
 	}
 	return "set helm.takeOwnership to adopt it, or " + alternative

@@ -8,6 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/rancher/fleet/pkg/helmdeployer/cluster"
 )
 
 func TestAConflictNamesTheOwnerAndTheFix(t *testing.T) {
@@ -41,4 +43,10 @@ func TestAConflictOverANamespaceWarnsAboutTakingOwnership(t *testing.T) {
 	_, err := w.d.Deploy(t.Context(), declaring("first-install", "shop"))
 
 	assert.ErrorContains(t, err, "removing the bundle deletes everything in it")
+}
+
+func TestACustomKindNamedNamespaceGetsTheOrdinaryAdvice(t *testing.T) {
+	var id cluster.ObjectID
+	id.Group, id.Kind = "servicebus.azure.com", "Namespace"
+	assert.Contains(t, ownershipAdvice(id, "delete it"), "set helm.takeOwnership")
 }
