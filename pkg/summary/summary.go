@@ -49,7 +49,9 @@ func EntryOf(name string, bd *fleet.BundleDeployment, want string) Entry {
 	}
 	if bd != nil {
 		entry.Modified, entry.NonReady = bd.Status.ModifiedStatus, bd.Status.NonReadyStatus
-		entry.final = state.FailedOn(want) && state.Final
+		// A paused cluster is judged by the version that it has, but the staged one may be the fix.
+		isSuperseded := bd.Spec.StagedDeploymentID != "" && bd.Spec.StagedDeploymentID != want
+		entry.final = state.FailedOn(want) && state.Final && !isSuperseded
 		entry.changedOutsideFleet = bdstatus.ManualChangeNotice(&bd.Status) != ""
 	}
 	return entry

@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"k8s.io/apimachinery/pkg/types"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/internal/status/bdstatus"
 )
 
@@ -161,4 +163,17 @@ func TestPartitionsKeepTheirCounts(t *testing.T) {
 		Modified: 1, DesiredReady: 1, NonReadyResources: []fleet.NonReadyResource{{Name: "a", State: fleet.Modified}},
 	}}, kept[0])
 	assert.NotEmpty(t, s.NonReadyResources[0].ModifiedStatus, "what it was made from is not changed")
+}
+
+func TestAnErrorIsNotFinalOnceAnotherVersionIsStaged(t *testing.T) {
+	bd := &fleet.BundleDeployment{Spec: fleet.BundleDeploymentSpec{DeploymentID: "broken"}}
+	bd.Status.Attempt = &fleet.DeploymentAttempt{DeploymentID: "broken", Final: true}
+	conditions.SetCondition(&bd.Status.Conditions, fleet.BundleDeploymentConditionDeployed, "False", "Error", "invalid YAML", time.Time{})
+	for staged, want := range map[string]bool{"broken": true, "fixed": false} {
+		bd.Spec.StagedDeploymentID = staged
+		var s fleet.BundleSummary
+		Add(&s, EntryOf("edge", bd, "broken"))
+		assert.Equal(t, fleet.ErrApplied, s.NonReadyResources[0].State, staged)
+		assert.Equal(t, want, s.NonReadyResources[0].Final, staged)
+	}
 }
