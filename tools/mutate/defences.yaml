@@ -37,6 +37,41 @@
   find: 'case code == http.StatusUnauthorized, code == http.StatusForbidden:'
   replace: 'case code == http.StatusUnauthorized:'
 
+- name: a Cluster is revoked again after a restore in place
+  attacks: [10]
+  file: pkg/controllers/cluster/revoke.go
+  find: 'if mayInherit || h.Revocations.IsUndone(cluster) {'
+  replace: 'if mayInherit {'
+  run: '^TestRestoreInPlaceDoesNotReadmit$'
+
+- name: a Cluster whose revocation a restore overwrote gets no grant
+  attacks: [10]
+  file: pkg/controllers/clusterregistration/grant.go
+  find: 'if d.action == grant && h.Revocations.IsUndone(d.cluster) {'
+  replace: 'if false {'
+  run: '^TestClusterWhoseRevocationWasOverwrittenIsNotGranted$'
+
+- name: a revocation deletes the enrollment token of a stolen machine
+  attacks: [10]
+  file: pkg/controllers/cluster/tokens.go
+  find: 'if !completesRevocation && !startsReadmission {'
+  replace: 'if completesRevocation || !startsReadmission {'
+  run: '^TestRevocationDeletesOnlyUsedEnrollmentTokens$'
+
+- name: the installer refuses another Cluster's enrollment file
+  attacks: [20]
+  file: pkg/setup/join/installer.go
+  find: 'case i.isSameCluster():'
+  replace: 'case true:'
+  run: '^TestAnotherClustersFileFailsAndChangesNothing$'
+
+- name: the installer offers each token once
+  attacks: [9]
+  file: pkg/setup/join/installer.go
+  find: 'case wasOffered:'
+  replace: 'case false && wasOffered:'
+  run: '^TestUsedFilesChangeNothingEvenAfterARejoin$'
+
 - name: a bound cluster is granted to its own key only
   attacks: [4]
   file: pkg/controllers/clusterregistration/pin.go
