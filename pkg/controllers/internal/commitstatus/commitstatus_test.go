@@ -141,6 +141,9 @@ func newFixture(t *testing.T, provider string) *fixture {
 				if key.Name[0] == 'o' || key.Name[0] == 'x' {
 					conditions.SetCondition(&c.Status.Conditions, "AgentConnected", "False", "", "", time.Now())
 				}
+				if key.Name[0] == 'n' {
+					conditions.SetCondition(&c.Status.Conditions, "AgentConnected", "False", "WaitingForAgent", "", time.Now())
+				}
 				return c
 			},
 		},
@@ -156,7 +159,7 @@ func (f *fixture) setSecret(data map[string][]byte) {
 	f.secrets.Add(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "api"}, Data: data})
 }
 
-// deploy syncs a commit. Each letter is a cluster: ready, waiting, failed, offline, or x for failed and then offline.
+// deploy syncs a commit. Each letter is a cluster: ready, waiting, failed, offline, never connected, or x for failed and then offline.
 func (f *fixture) deploy(commit, clusters string) *fleet.Bundle {
 	repo := f.repos.Live("ns", "app")
 	repo.Status.Commit, repo.Status.PollingCommit, repo.Status.Conditions, repo.Status.ObservedGeneration = commit, commit, nil, repo.Generation
@@ -241,6 +244,26 @@ func TestFailureStaysWhenItsClusterGoesOffline(t *testing.T) {
 	assert.Equal(t, []string{"c1 failure: ready on 1 of 2 clusters, 1 offline"}, f.pass(90))
 	f.deploy("c2", "rx")
 	assert.Equal(t, []string{"c2 success: ready on 1 of 2 clusters, 1 offline"}, f.pass(10))
+}
+
+func TestClustersThatNeverConnectedAreCountedApart(t *testing.T) {
+	for _, test := range []struct {
+		clusters  string
+		inSummary int
+		want      string
+	}{
+		{"rnn", 2, "success: ready on 1 of 1 clusters (+2 never connected)"},
+		{"rfon", 0, "failure: ready on 1 of 3 clusters, 1 failed, 1 offline (+1 never connected)"},
+		{"on", 1, "pending: ready on 0 of 1 clusters, 1 offline (+1 never connected)"},
+		{"wn", 2, "pending: ready on 0 of 1 clusters (+1 never connected)"},
+		{"nn", 2, "pending: no targeted cluster has ever connected"},
+	} {
+		f := newFixture(t, github)
+		b := f.deploy("c1", test.clusters)
+		b.Status.Summary.NeverConnected = test.inSummary
+		f.bundles.Add(b)
+		assert.Equal(t, []string{"c1 " + test.want}, f.pass(10), test.clusters)
+	}
 }
 
 func TestRejectedCommitDoesNotDelayTheNext(t *testing.T) {

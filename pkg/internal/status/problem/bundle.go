@@ -35,6 +35,7 @@ const (
 	Progressing
 	Failed
 	Disconnected
+	NeverConnected
 )
 
 // Delivery is the classification of a Bundle. It has at most one failure, besides a rollback and a pending approval.
@@ -115,7 +116,11 @@ func (l Lookup) inspect(d *Delivery, b *fleet.Bundle, now time.Time) Problem {
 		p := failureOf(state, b)
 		if bdstatus.IsOffline(cluster) {
 			d.Unconfirmed = d.Unconfirmed || p.Reason != "" && !p.Inherited && hasNewest(bd, b)
-			if d.Clusters[key] = Disconnected; state.Released != fleet.Ready {
+			d.Clusters[key] = Disconnected
+			if bdstatus.NeverConnected(cluster) {
+				d.Clusters[key] = NeverConnected
+			}
+			if state.Released != fleet.Ready {
 				tolerated++
 			}
 			continue

@@ -11,9 +11,8 @@ import (
 // Counts adds up the clusters of several Bundles. A cluster counts once, in its worst state.
 type Counts struct {
 	clusters map[types.NamespacedName]ClusterState
-	// targets and updating are the highest counts in the Bundles' own summaries, which include clusters without a
-	// BundleDeployment.
-	targets, updating int
+	// These are the highest counts in the Bundles' own summaries, which include clusters without a BundleDeployment.
+	targets, updating, neverConnected int
 }
 
 // Add counts the clusters of a Bundle.
@@ -26,6 +25,7 @@ func (c *Counts) Add(b *fleet.Bundle, d Delivery) {
 	}
 	s := b.Status.Summary
 	c.targets, c.updating = max(c.targets, s.DesiredReady), max(c.updating, s.DesiredReady-s.Ready-s.Modified)
+	c.neverConnected = max(c.neverConnected, s.NeverConnected)
 }
 
 func (c *Counts) count(state ClusterState) (n int) {
@@ -39,21 +39,30 @@ func (c *Counts) count(state ClusterState) (n int) {
 
 // AllOffline reports whether there are clusters, and none of them is connected.
 func (c *Counts) AllOffline() bool {
-	return len(c.clusters) > 0 && c.count(Disconnected) == len(c.clusters)
+	return len(c.clusters) > 0 && c.count(Disconnected)+c.count(NeverConnected) == len(c.clusters)
 }
 
-// String returns a text such as "ready on 198 of 200 clusters, 2 offline".
+// String returns a text such as "ready on 198 of 200 clusters, 2 offline (+50 never connected)".
 func (c *Counts) String() string {
 	total := max(c.targets, len(c.clusters))
 	if total == 0 {
 		return "no clusters are targeted"
 	}
-	text := fmt.Sprintf("ready on %d of %d clusters", min(c.count(Ready), total-c.updating), total)
+	// Only the summaries count clusters without a BundleDeployment, but they can still count one that has just joined.
+	joined := len(c.clusters) - c.count(NeverConnected)
+	neverConnected := min(max(c.count(NeverConnected), c.neverConnected), total-joined)
+	if neverConnected == total {
+		return "no targeted cluster has ever connected"
+	}
+	text := fmt.Sprintf("ready on %d of %d clusters", min(c.count(Ready), total-c.updating), total-neverConnected)
 	if failed := c.count(Failed); failed > 0 {
 		text += fmt.Sprintf(", %d failed", failed)
 	}
 	if offline := c.count(Disconnected); offline > 0 {
 		text += fmt.Sprintf(", %d offline", offline)
+	}
+	if neverConnected > 0 {
+		text += fmt.Sprintf(" (+%d never connected)", neverConnected)
 	}
 	return text
 }
