@@ -142,6 +142,7 @@ func (in *input) setConditions(status *fleet.GitRepoStatus) {
 	if ready, message := summary.Aggregate(&status.StatusBase, in.bundles, in.deployments); !ready {
 		notReady = &problem{summary.RolloutReason(in.bundles), message}
 	}
+	bundleProblem := notReady
 	stalled := cmp.Or(in.source.rejected, in.pollProblem(), in.comparisonProblem(), in.syncProblem())
 	status.GitJobStatus, status.SyncErrorFinal = jobCurrent, in.syncProblem() != nil && in.last.final
 	switch {
@@ -163,6 +164,9 @@ func (in *input) setConditions(status *fleet.GitRepoStatus) {
 	if held != nil && reconciling == nil && (stalled == nil || in.synced()) {
 		notReady, stalled = held, cmp.Or(stalled, held)
 		status.Display.State, status.Display.Message, status.Display.Error = string(fleet.ErrApplied), held.message, true
+	}
+	if notReady != bundleProblem { // the health of the bundles must not hide the GitRepo's own state
+		status.Display.Health = ""
 	}
 	rolledBack := &problem{message: bundlerevision.SetSourceCondition(&status.Conditions, in.bundles, in.now)}
 	if rolledBack.message != "" && status.Display.Message == "" {
