@@ -70,54 +70,68 @@ func confirmBundles(c *cli.Context) error {
 	} else if err != nil {
 		return err
 	}
-	isHeld := sets.New[hub.Ref]()
-	for _, bd := range review.Held {
-		isHeld.Insert(hub.BundleOf(bd))
-	}
-	bundles, err := selectBundles(c, h, named, func(b *fleet.Bundle) bool { return isHeld.Has(hub.RefOf(b)) })
+	bundles, err := selectHeldBundles(c, h, named, review.Held)
 	if err != nil {
 		return err
 	}
+	t := &output.Text{Out: c.App.Writer}
+	held, readErr := readHeldReleases(c, h, t, bundles)
+	if held, err = heldOnClusters(held, c.StringSlice(flags.Cluster)); err != nil {
+		return errors.Join(readErr, err)
+	}
+	if len(held) > 0 {
+		printHeld(t, held)
+		printDifferences(t, held)
+	} else if len(named) == 0 && readErr == nil {
+		h.WarnIfNoNamespace(c, workspaceToConfirm(c, h))
+		err = output.EmptyList(t.Out, "held releases", workspaceToConfirm(c, h))
+	}
+	printUnwanted(t, review.Unwanted)
+	printLeftovers(t, review.Leftovers)
+	if len(held) > 0 {
+		err = confirmIfSelected(c, h, t, held, hasSelection)
+	}
+	return errors.Join(readErr, err, t.Err)
+}
+
+func selectHeldBundles(c *cli.Context, h *hub.Client, named []hub.Ref, held []*fleet.BundleDeployment) ([]*fleet.Bundle, error) {
+	isHeld := sets.New[hub.Ref]()
+	for _, bd := range held {
+		isHeld.Insert(hub.BundleOf(bd))
+	}
+	return selectBundles(c, h, named, func(b *fleet.Bundle) bool { return isHeld.Has(hub.RefOf(b)) })
+}
+
+// readHeldReleases continues after an error. It reports each bundle that the user has named and that no cluster holds.
+func readHeldReleases(c *cli.Context, h *hub.Client, t *output.Text, bundles []*fleet.Bundle) ([]heldRelease, error) {
 	var held []heldRelease
 	var errs []error
-	t, reader := &output.Text{Out: c.App.Writer}, hub.NewFactReader(h)
+	reader := hub.NewFactReader(h)
 	for _, bundle := range bundles {
 		releases, err := heldReleasesOf(c.Context, h, reader, bundle)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("bundle %s: %w", hub.RefOf(bundle), err))
-		} else if len(releases) == 0 && len(named) > 0 {
+		} else if len(releases) == 0 && c.Args().Present() {
 			t.Line("No cluster holds bundle %s.", hub.RefOf(bundle))
 		}
 		held = append(held, releases...)
 	}
-	if held, err = heldOnClusters(held, c.StringSlice(flags.Cluster)); err != nil {
-		return errors.Join(append(errs, err)...)
-	}
-	if len(held) == 0 {
-		if len(named) == 0 && len(errs) == 0 {
-			h.WarnIfNoNamespace(c, workspaceToConfirm(c, h))
-			errs = append(errs, output.EmptyList(t.Out, "held releases", workspaceToConfirm(c, h)))
-		}
-		printUnwanted(t, review.Unwanted)
-		printLeftovers(t, review.Leftovers)
-		return errors.Join(append(errs, t.Err)...)
-	}
+	return held, errors.Join(errs...)
+}
 
-	printHeld(t, held)
-	printDifferences(t, held)
-	printUnwanted(t, review.Unwanted)
-	printLeftovers(t, review.Leftovers)
+// confirmIfSelected only explains the holds if the user has selected no release.
+func confirmIfSelected(c *cli.Context, h *hub.Client, t *output.Text, held []heldRelease, hasSelection bool) error {
 	if !hasSelection || c.Bool(flags.DryRun) {
 		printHoldReasons(t, held)
 	}
 	switch {
 	case t.Err != nil: // the user has not seen the versions
 	case hasSelection:
-		errs = append(errs, confirmReleases(c, h, t, held))
+		return confirmReleases(c, h, t, held)
 	default:
 		output.Note(c, nothingConfirmed)
 	}
-	return errors.Join(append(errs, t.Err)...)
+	return nil
 }
 
 func printHeld(t *output.Text, held []heldRelease) {
