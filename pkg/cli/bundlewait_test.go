@@ -116,3 +116,30 @@ func TestBundleWaitExitCodes(t *testing.T) {
 		}
 	})
 }
+
+func TestATimeoutMentionsUnreadableLeasesIfAControllerMayBeDown(t *testing.T) {
+	waitsForAgent := editApp(func(b *fleet.Bundle) {
+		b.Status.Conditions[0] = conditionNow("Ready", corev1.ConditionFalse, "", "WaitApplied(1)")
+		b.Status.Summary = fleet.BundleSummary{DesiredReady: 1, WaitApplied: 1, NonReadyResources: []fleet.NonReadyResource{
+			{Name: "fleet-default/one", State: fleet.WaitApplied, Reason: "Agent"},
+		}}
+	})
+	for name, change := range map[string]func(*testHub){
+		"not reconciled": editApp(func(b *fleet.Bundle) { b.Generation++ }),
+		"not synced":     editRepo(func(r *fleet.GitRepo) { r.Generation++ }),
+		"not applied":    waitsForAgent,
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubbletest.Run(t, func(t *testing.T) {
+				h := hubWithReadyBundle(t)
+				change(h)
+				assert.NotContains(t, commandOutput(t, 1, "bundle wait app --timeout 3s"), "permission")
+				h.actAsApprover()
+				for _, flag := range []string{"", "--skip-offline"} {
+					out := commandOutput(t, 1, "bundle wait app --timeout 3s "+flag)
+					assert.Equal(t, 1, strings.Count(out, "controllers are running is unknown: no permission to list leases"), out)
+				}
+			})
+		})
+	}
+}

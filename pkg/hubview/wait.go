@@ -71,6 +71,8 @@ type BundleWait struct {
 	skipped       map[string][]string
 	// neverConnected has those of the skipped clusters that have never connected.
 	neverConnected sets.Set[string]
+	// controllersUnknown is why the user cannot check that the controllers are running.
+	controllersUnknown string
 }
 
 // Run returns the ready bundles and the checks that missing permissions prevented. If ctx is done first, the error is the
@@ -95,10 +97,16 @@ func (w *BundleWait) Run(ctx context.Context) (ready []*fleet.Bundle, unchecked 
 	})
 	if wait.Interrupted(err) {
 		err = reason
+		if _, isPending := errors.AsType[pendingError](reason); isPending && w.controllersUnknown != "" {
+			err = fmt.Errorf("%w; whether the hub's controllers are running is unknown: %s", reason, w.controllersUnknown)
+		}
 	}
 	slices.Sort(w.unchecked)
 	return ready, slices.Compact(w.unchecked), err
 }
+
+// pendingError is a wait for a sync or a rollout, which a stopped controller would explain.
+type pendingError struct{ error }
 
 // controllerDownError has an age in its message, which changes with every poll.
 type controllerDownError struct{ overview.Controller }
@@ -213,6 +221,9 @@ func (w *BundleWait) read(ctx context.Context) (bundles []*fleet.Bundle, err err
 func (w *BundleWait) checkControllers(ctx context.Context, bundles []*fleet.Bundle) error {
 	controllers, err := w.Client.Controllers(ctx)
 	for _, c := range controllers {
+		if c.State == overview.Unknown {
+			w.controllersUnknown = c.Message
+		}
 		if c.State == overview.Down && slices.ContainsFunc(bundles, c.Serves) {
 			return controllerDownError{c}
 		}
@@ -307,8 +318,20 @@ func (w *BundleWait) checkStatus(ctx context.Context, b *fleet.Bundle) error {
 		reason += skipNeverConnectedHint
 	case isWaitingForClusters(b) && listsOnlyOffline(b):
 		reason += skipOfflineHint
+	case isInProgress(b):
+		return pendingError{errors.New(reason)}
 	}
 	return errors.New(reason)
+}
+
+// isInProgress reports whether the status of a Bundle that is not ready names nothing that a user has to fix or approve.
+func isInProgress(b *fleet.Bundle) bool {
+	ready := conditions.GetCondition(b.Status.Conditions, fleet.BundleConditionReady)
+	if ready == nil || b.Status.ObservedGeneration != b.Generation {
+		return true
+	}
+	endsByItself := bdstatus.ShowsSummary(ready) || ready.Reason == fleet.BundleReasonSoaking
+	return endsByItself && !bdstatus.HasFailure(b.Status.Summary) && !listsOnlyOffline(b)
 }
 
 // isWaitingForClusters reports whether a Bundle is not ready only because some clusters are not, as opposed to an error of
@@ -322,7 +345,11 @@ func isWaitingForClusters(b *fleet.Bundle) bool {
 }
 
 func notReady(b *fleet.Bundle, cause string) error {
-	return fmt.Errorf("%s; %d/%d clusters ready%s", strings.TrimSuffix(cause, "."), b.Status.Summary.Ready, b.Status.Summary.DesiredReady, bdstatus.WaitingSuffix(b.Status.Waiting))
+	err := fmt.Errorf("%s; %d/%d clusters ready%s", strings.TrimSuffix(cause, "."), b.Status.Summary.Ready, b.Status.Summary.DesiredReady, bdstatus.WaitingSuffix(b.Status.Waiting))
+	if isInProgress(b) {
+		return pendingError{err}
+	}
+	return err
 }
 
 func (w *BundleWait) checkClusters(ctx context.Context, b *fleet.Bundle) error {
@@ -338,7 +365,7 @@ func (w *BundleWait) checkClusters(ctx context.Context, b *fleet.Bundle) error {
 		w.unchecked = append(w.unchecked, "the BundleDeployments; `fleet bundle explain` lists the missing permissions")
 	}
 	if len(facts.Unknown) > 0 && rolledback.IsUnreported(b) {
-		return errors.New("the hub has not reconciled its latest rollback or undo yet")
+		return pendingError{errors.New("the hub has not reconciled its latest rollback or undo yet")}
 	}
 	if w.skipsAny() {
 		_, declared := withoutClusters(facts, bdstatus.NeverConnected)

@@ -35,13 +35,13 @@ func (w *BundleWait) checkGitRepo(ctx context.Context, b *fleet.Bundle) error {
 	case repo == nil && w.GitRepo != "":
 		return final("the GitRepo was deleted")
 	case repo != nil && w.GitRepo != "" && repo.Status.ObservedSyncRequest != repo.Annotations[resync.RequestedAnnotation]:
-		return fmt.Errorf("GitRepo %s: the requested sync has not started yet", repo.Name)
+		return pendingError{fmt.Errorf("GitRepo %s: the requested sync has not started yet", repo.Name)}
 	case repo != nil:
 		if reason := delivery.WhySyncFailed(repo, w.Commit); reason != "" && w.failsEarly() {
 			return final("GitRepo " + repo.Name + ": " + reason)
 		}
 		if reason := delivery.WhyNotSynced(repo, w.Commit); reason != "" {
-			return fmt.Errorf("GitRepo %s: %s", repo.Name, reason)
+			return pendingError{fmt.Errorf("GitRepo %s: %s", repo.Name, reason)}
 		}
 	case w.Commit != "":
 		return errNoGitRepo
@@ -85,14 +85,14 @@ func (w *BundleWait) checkHelmOp(ctx context.Context, b *fleet.Bundle) (err erro
 	case invalid && w.failsEarly():
 		return final("HelmOp " + name + ": " + reason)
 	case reason != "":
-		return fmt.Errorf("HelmOp %s: %s", name, reason)
+		return pendingError{fmt.Errorf("HelmOp %s: %s", name, reason)}
 	case err != nil:
 		return err
 	case !found && w.HelmOp != "":
 		return final("the HelmOp was deleted")
 	}
 	if w.ChartVersion != "" && b.Spec.Helm != nil && strings.TrimPrefix(b.Spec.Helm.Version, "v") != strings.TrimPrefix(w.ChartVersion, "v") {
-		return fmt.Errorf("HelmOp %s: it is at chart version %s, not %s", name, b.Spec.Helm.Version, w.ChartVersion)
+		return pendingError{fmt.Errorf("HelmOp %s: it is at chart version %s, not %s", name, b.Spec.Helm.Version, w.ChartVersion)}
 	}
 	return nil
 }

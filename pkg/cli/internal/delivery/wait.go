@@ -219,19 +219,29 @@ func runAndPrintWait(c *cli.Context, wait *hubview.BundleWait) error {
 		output.Note(c, "Warning: not checked: %s", strings.Join(unchecked, "; "))
 	}
 	defer noteRolledBack(c, ready, wait.GitRepo)
-	t, skippedAs := &output.Text{Out: c.App.Writer}, "offline"
-	if !wait.SkipOffline {
-		skippedAs = "never connected"
-	}
+	t := &output.Text{Out: c.App.Writer}
 	for _, b := range ready {
 		summary := b.Status.Summary
-		if offline := len(wait.Skipped(b)); offline > 0 {
-			t.Line("Bundle %s is ready on %d/%d clusters; %d %s.", hub.RefOf(b), summary.DesiredReady-offline, summary.DesiredReady, offline, skippedAs)
+		if skipped := wait.Skipped(b); len(skipped) > 0 {
+			t.Line("Bundle %s is ready on %d/%d clusters; %s.", hub.RefOf(b), summary.DesiredReady-len(skipped), summary.DesiredReady, countSkipped(wait, skipped))
 		} else {
 			t.Line("Bundle %s is ready on %d/%d clusters.", hub.RefOf(b), summary.Ready, summary.DesiredReady)
 		}
 	}
 	return t.Err
+}
+
+// countSkipped returns a text such as "2 offline, 50 never connected".
+func countSkipped(wait *hubview.BundleWait, skipped []string) string {
+	var parts []string
+	offline := len(slices.DeleteFunc(slices.Clone(skipped), wait.NeverConnected))
+	if offline > 0 {
+		parts = append(parts, fmt.Sprintf("%d offline", offline))
+	}
+	if neverConnected := len(skipped) - offline; neverConnected > 0 {
+		parts = append(parts, fmt.Sprintf("%d never connected", neverConnected))
+	}
+	return strings.Join(parts, ", ")
 }
 
 // awaitStatusOf gives a GitRepo's status a moment to catch up with its ready bundles, so that it can be printed.
