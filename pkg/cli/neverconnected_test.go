@@ -17,6 +17,7 @@ import (
 	"github.com/rancher/fleet/pkg/internal/runtime/memnet/bubbletest"
 	"github.com/rancher/fleet/pkg/internal/status/statustest"
 	"github.com/rancher/fleet/pkg/overview"
+	"github.com/rancher/fleet/pkg/summary"
 )
 
 func hubWithShops(t *testing.T, shops statustest.Shops) *testHub {
@@ -126,6 +127,8 @@ func TestAHeartbeatThatCannotBeReadIsUnknown(t *testing.T) {
 	hubWithShops(t, statustest.Shops{NeverConnected: 1, Healthy: 1}).actAsApprover()
 	assert.Regexp(t, "shop-001 Registering agent - never .* shop-002 Connected agent - unknown", commandOutput(t, 0, "cluster list"))
 	assert.NotContains(t, commandOutput(t, 0, "cluster list -o json"), "lastHeartbeat")
+	assert.NotContains(t, commandOutput(t, 0, "cluster explain shop-001"), "leases")
+	assert.Contains(t, commandOutput(t, 0, "cluster explain shop-002"), "heartbeat: no permission to get leases")
 }
 
 func TestWaitsSkipAnyNumberOfClustersForEveryRole(t *testing.T) {
@@ -137,6 +140,7 @@ func TestWaitsSkipAnyNumberOfClustersForEveryRole(t *testing.T) {
 	}{
 		"never connected":  {statustest.Shops{NeverConnected: 12, Healthy: 1}, "--skip-never-connected", 0, "till is ready on 1/13 clusters; 12 never connected"},
 		"offline":          {statustest.Shops{NeverConnected: 12, Offline: 12, Healthy: 1}, "--skip-offline", 0, "Skipped 12 cluster(s) that have never connected"},
+		"counted apart":    {statustest.Shops{NeverConnected: 12, Offline: 2, Healthy: 1}, "--skip-offline", 0, "clusters; 2 offline, 12 never connected."},
 		"without the flag": {statustest.Shops{NeverConnected: 12, Healthy: 1}, "", 1, "use --skip-never-connected"},
 		"one is offline":   {statustest.Shops{NeverConnected: 12, Offline: 1, Healthy: 1}, "--skip-never-connected", 1, "offline (cluster fleet-default/shop-013)"},
 		"one crashes":      {statustest.Shops{NeverConnected: 12, Offline: 12, Healthy: 1, Crashing: 1}, "--skip-offline", 1, "CrashLoopBackOff"},
@@ -207,6 +211,7 @@ func TestAMissingEnrollmentFileIsReported(t *testing.T) {
 			assert.Equal(t, !test.isMissing, strings.Contains(explained, "Job fleet-enroll-*"), explained)
 
 			h.identify("jane", forbids("/clusterregistrationtokens"))
+			assert.Contains(t, commandOutput(t, 0, "status"), "Expiring within 30 days: 0; unknown for registration tokens")
 			for _, line := range []string{"status", "cluster explain shop-001"} {
 				out := commandOutput(t, 0, line)
 				assert.NotContains(t, out, "no valid enrollment file")
@@ -248,4 +253,22 @@ func TestRefusalsAndApprovalsStayVisible(t *testing.T) {
 	h.put("Bundle", b)
 	assert.Regexp(t, "10 declared .* file fleet-default/shop-012 Registering request refused: TokenUsedUp .*/till WaitingForApproval partition south .* Pending approvals: 1",
 		commandOutput(t, 0, "status"))
+}
+
+func TestACrashComesFirstOnItsClusterWhileANewVersionWaits(t *testing.T) {
+	h := hubWithShops(t, statustest.Shops{Crashing: 1})
+	for _, name := range []string{"api", "till"} {
+		b := stored[fleet.Bundle](h, "Bundle", "fleet-default", name)
+		bd := stored[fleet.BundleDeployment](h, "BundleDeployment", h.declared("shop-001").Status.Namespace, name)
+		b.Status.Summary = fleet.BundleSummary{}
+		summary.Add(&b.Status.Summary, summary.EntryOf("fleet-default/shop-001", bd, "next"))
+		b.Status.Conditions[0] = conditionNow("Ready", corev1.ConditionFalse, fleet.BundleReasonWaitingForApproval, "partition south needs approval")
+		h.put("Bundle", b)
+	}
+	h.asBothRoles(func() {
+		assert.Regexp(t, "MESSAGE fleet-default/till NotReady .*CrashLoopBackOff.*/api WaitingForApproval", commandOutput(t, 0, "cluster explain shop-001"))
+		assert.Regexp(t, "till NotReady .*CrashLoopBackOff", commandOutput(t, 0, "bundle list --cluster shop-001"))
+	})
+	assert.Contains(t, commandOutput(t, 0, "cluster explain shop-001"), "but bundle till is NotReady")
+	assert.Contains(t, commandOutput(t, 0, "bundle list --cluster shop-001 -o json"), `"name": "till", "state": "WaitApplied"`)
 }

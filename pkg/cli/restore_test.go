@@ -207,3 +207,10 @@ func TestBundleConfirmAsksTheHubIfBundleDeploymentsAreForbidden(t *testing.T) {
 	assert.True(t, isValid)
 	assert.Equal(t, []string{"fleet-default/one"}, request.Clusters)
 }
+
+func TestWarningsAboutTheRestorePauseNameItsException(t *testing.T) {
+	hubWithReadyBundle(t).setRestoreState(names.DefaultSystemNamespace, automaticPause)
+	for _, line := range []string{"status", "bundle list"} {
+		assert.Regexp(t, "without a confirmation.* does not cover .* downstreamResources", commandOutput(t, 0, line))
+	}
+}

@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"cmp"
 	"fmt"
 	"html/template"
 	"slices"
@@ -99,15 +100,12 @@ func clusterBadge(item overview.Item) badge {
 
 // deploymentState is NotReady for a workload that is down, even if a newer version waits.
 func deploymentState(d *overview.Deployment) fleet.BundleState {
-	if d.State == fleet.WaitApplied && d.Detail != nil && d.Detail.Unready {
-		return fleet.NotReady
-	}
-	return d.State
+	return cmp.Or(fleet.BundleState(d.Detail.Health(d.State).State), d.State)
 }
 
 // deploymentTone separates failures from workloads that are still starting. Both have the state NotReady.
 func deploymentTone(d *overview.Deployment) string {
-	if d.Detail != nil && d.State != fleet.Ready && (d.Detail.Failed || d.Detail.PodError && deploymentState(d) == fleet.NotReady) {
+	if d.Detail.Health(d.State).Failing {
 		return "bad"
 	}
 	return tone(string(deploymentState(d)))

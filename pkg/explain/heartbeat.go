@@ -44,7 +44,11 @@ func written(claimed time.Time, obj metav1.Object, field, manager string, now ti
 	restored := lastRestore(obj)
 	for _, entry := range obj.GetManagedFields() {
 		owns := entry.FieldsV1 != nil && strings.Contains(entry.FieldsV1.GetRawString(), `"f:`+field+`"`) && strings.Contains(entry.Manager, manager)
-		if owns && entry.Time != nil && entry.Time.After(restored) && (at.IsZero() || entry.Time.Time.Before(at)) {
+		isAfterRestore := entry.Time != nil && entry.Time.After(restored)
+		if !owns || !isAfterRestore {
+			continue
+		}
+		if at.IsZero() || entry.Time.Time.Before(at) {
 			at = entry.Time.Time
 		}
 	}

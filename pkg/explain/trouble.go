@@ -112,9 +112,13 @@ func (v *view) identity() *Identity {
 
 // unknown is what could not be read.
 func (v *view) unknown() []string {
+	heartbeat := v.Lease.Unknown
+	if v.hasNeverAsked() { // there is none to read
+		heartbeat = ""
+	}
 	out := []string{}
 	for what, why := range map[string]string{
-		"requests": v.Requests.Unknown, "registration token": v.Token.Unknown, "heartbeat": v.Lease.Unknown,
+		"requests": v.Requests.Unknown, "registration token": v.Token.Unknown, "heartbeat": heartbeat,
 		"hub's address and CA": v.Hub.Unknown, "events": v.Warnings.Unknown,
 	} {
 		if why != "" {

@@ -53,7 +53,7 @@ func TestFromASheetToAReplacedBox(t *testing.T) {
 	require.NoError(t, f.box.ApplyFile(t.Context(), file))
 	first := f.awaitAgent(t, f.box, "")
 	status, _ := f.CLI(t.Context(), "status") // it fails because gitjob is not running
-	assert.Contains(t, status, "Clusters: 1/1 connected; 1 declared that have never connected")
+	assert.Contains(t, status, "Clusters: 1/1 connected; 1 declared but never connected")
 	f.values["agentImage"] = map[string]any{"tag": "next"}
 	require.NoError(t, f.UpgradeHub(stage.Context(t), f.values))
 	f.awaitAgent(t, f.box, ":next")

@@ -38,6 +38,8 @@ type clusterBundle struct {
 	Message    string `json:"message,omitempty"`
 	// NeverConnected is set if the cluster is declared and has never reported.
 	NeverConnected bool `json:"neverConnected,omitempty"`
+	// Health is what text shows instead of State.
+	Health bdstatus.Health `json:"health,omitzero"`
 }
 
 func listClusterBundles(c *cli.Context) error {
@@ -85,7 +87,7 @@ func clusterBundles(s overview.Snapshot, cluster *fleet.Cluster) (rows []cluster
 		row := clusterBundle{
 			Workspace: d.Bundle.Namespace, Name: d.Bundle.Name, State: string(d.State), Message: detail.WithoutPatch(d.Message), Behind: d.Behind,
 			Offline: bdstatus.IsOffline(cluster) || !bdstatus.InService(cluster), Paused: bundle.Paused || cluster.Spec.Paused, RolledBack: bundle.RolledBack,
-			NeverConnected: bdstatus.NeverConnected(cluster),
+			NeverConnected: bdstatus.NeverConnected(cluster), Health: bdstatus.Health{State: d.Detail.Health(d.State).State},
 		}
 		if d.Running != nil {
 			row.Version = change.Version{Revision: d.Detail.RunningRevision, Commit: d.Running.Commit, ChartVersion: d.Running.ChartVersion}
@@ -120,7 +122,7 @@ func printClusterBundles(out io.Writer, rows []clusterBundle, cluster hub.Ref, n
 	return output.Table(out, func(table io.Writer) {
 		_, _ = fmt.Fprintln(table, "WORKSPACE\tNAME\tSTATE\tCOMMIT\tCHART\tAPPLIED\tMESSAGE")
 		for _, r := range rows {
-			row := delivery.Row{State: r.State, Paused: r.Paused, RolledBack: r.RolledBack, Message: r.Message}
+			row := delivery.Row{State: r.State, Paused: r.Paused, RolledBack: r.RolledBack, Message: r.Message, Health: r.Health}
 			state, applied := output.StateCell(row), output.Timestamp(&r.AppliedAt)
 			if r.AppliedAt.IsZero() && r.Version != (change.Version{}) {
 				applied = "unknown"

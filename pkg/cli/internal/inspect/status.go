@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -51,7 +50,7 @@ func showStatus(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := output.Print(c, report, func(out io.Writer) error { return printStatus(out, report, snapshot.Now) }); err != nil {
+	if err := output.Print(c, report, func(out io.Writer) error { return printStatus(out, report, snapshot) }); err != nil {
 		return err
 	}
 	if down := report.Down(); len(down) > 0 {
@@ -60,75 +59,112 @@ func showStatus(c *cli.Context) error {
 	return nil
 }
 
-func printStatus(out io.Writer, r overview.Report, now time.Time) error {
+func printStatus(out io.Writer, r overview.Report, s overview.Snapshot) error {
 	return output.Table(out, func(table io.Writer) {
-		heading, controllers := "Controllers", []overview.Controller{}
-		for _, c := range r.Controllers {
-			if c.State == overview.Unknown {
-				r.Unknown = append(r.Unknown, c.Message+": whether "+c.Name+" is running")
-			} else {
-				controllers = append(controllers, c)
-			}
-		}
-		if len(controllers) == 0 {
-			heading += ": not checked"
-		}
-		output.Section(table, heading, controllers, len(controllers), func(c overview.Controller) string {
-			return c.Name + "\t" + c.State + "\t" + c.Message
-		})
-		if g := r.Gateway; g != nil {
-			heading := fmt.Sprintf("\nGateway: %d/%d ready", g.ReadyReplicas, g.Replicas)
-			output.Section(table, heading, r.GatewayProblems, len(r.GatewayProblems), func(p overview.Item) string { return p.State + ": " + p.Message })
-		}
-		if r.RestorePause != "" {
-			fmt.Fprintf(table, "\nNo release changes without a confirmation, because %s.\n", r.RestorePause)
-		}
-		if len(r.Pauses) > 0 {
-			output.Section(table, fmt.Sprintf("\nPaused: %d", len(r.Pauses)), r.Pauses, statusPauses, func(p pause.Entry) string {
-				return p.Subject() + "\t" + p.Record.String()
-			})
-		}
-		if len(r.RolledBack) > 0 {
-			output.Section(table, "\nStill rolled back", r.RolledBack, statusPauses, func(g rolledback.Group) string {
-				return g.Names() + ": until a new version changes each, or until `" + g.Command() + "`"
-			})
-		}
-		for _, s := range r.Sections() {
-			output.Section(table, "\n"+s.Title+": "+sectionSummary(s)+neverConnected(s), s.Problems, statusRows, func(p overview.Item) string {
-				return p.Workspace + "/" + p.Name + "\t" + p.State + "\t" + output.OrDash(p.Message)
-			})
-		}
-		approvals := "unknown"
-		if r.PendingApprovals != nil {
-			approvals = fmt.Sprint(len(r.PendingApprovals))
-		}
-		if slices.ContainsFunc(r.Bundles.Problems, func(p overview.Item) bool { return p.State == fleet.BundleReasonWaitingForApproval }) {
-			approvals += " for cluster registrations; see Bundles for rollouts"
-		}
-		output.Section(table, "\nPending approvals: "+approvals, r.PendingApprovals, statusRows, func(p explain.Request) string {
-			return fmt.Sprintf("%s/%s\t%s\tcluster %s", p.Workspace, p.Name, p.Reason, cmp.Or(p.Cluster, p.NewCluster, "unknown"))
-		})
-		output.Section(table, fmt.Sprintf("\nExpiring within 30 days: %d", len(r.Expiries)), r.Expiries, statusRows, func(e overview.Expiry) string {
-			return e.Subject() + "\t" + e.What + "\t" + output.Until(&e.Expires, now)
-		})
-		if r.PermanentTokens > 0 {
-			fmt.Fprintf(table, "\nClusters with a permanent token: %d (see `fleet cluster set-token-ttl --help`)\n", r.PermanentTokens)
-		}
-		if r.OlderSigningKey > 0 {
-			fmt.Fprintf(table, "\nClusters that depend on an older signing key: %d (keep accepting that key; connected agents are renewed)\n", r.OlderSigningKey)
-		}
-		if r.SignersDiffer {
-			fmt.Fprintln(table, "  The hub's API server and controller manager sign with different keys. Keep accepting both, or give them the same key.")
-		}
-		if len(r.OutdatedTokens) > 0 {
-			heading := fmt.Sprintf("\nPermanent tokens with an older signing key: %d", len(r.OutdatedTokens))
-			output.Section(table, heading, r.OutdatedTokens, statusRows, func(p overview.Item) string { return p.Workspace + "/" + p.Name + ": " + p.Message })
-		}
-		output.Leftovers(table, r.Leftovers, r.UnlistedLeftovers, statusLeftovers, now)
-		if len(r.Unknown) > 0 {
-			output.Section(table, "\nThis status is incomplete", r.Unknown, len(r.Unknown), func(reason string) string { return reason })
-		}
+		printControllers(table, r)
+		printGateway(table, r)
+		printPausesAndRollbacks(table, r)
+		printSections(table, r)
+		printApprovals(table, r)
+		printExpiries(table, r, s)
+		printTokens(table, r)
+		output.Leftovers(table, r.Leftovers, r.UnlistedLeftovers, statusLeftovers, s.Now)
+		printUnknown(table, r)
 	})
+}
+
+func printControllers(table io.Writer, r overview.Report) {
+	controllers := slices.DeleteFunc(slices.Clone(r.Controllers), func(c overview.Controller) bool { return c.State == overview.Unknown })
+	heading := "Controllers"
+	if len(controllers) == 0 {
+		heading += ": not checked"
+	}
+	output.Section(table, heading, controllers, len(controllers), func(c overview.Controller) string {
+		return c.Name + "\t" + c.State + "\t" + c.Message
+	})
+}
+
+func printGateway(table io.Writer, r overview.Report) {
+	if g := r.Gateway; g != nil {
+		heading := fmt.Sprintf("\nGateway: %d/%d ready", g.ReadyReplicas, g.Replicas)
+		output.Section(table, heading, r.GatewayProblems, len(r.GatewayProblems), func(p overview.Item) string { return p.State + ": " + p.Message })
+	}
+}
+
+func printPausesAndRollbacks(table io.Writer, r overview.Report) {
+	if r.RestorePause != "" {
+		fmt.Fprintf(table, "\nNo release changes without a confirmation, because %s.\n", r.RestorePause)
+		fmt.Fprintln(table, hub.RestorePauseException)
+	}
+	if len(r.Pauses) > 0 {
+		output.Section(table, fmt.Sprintf("\nPaused: %d", len(r.Pauses)), r.Pauses, statusPauses, func(p pause.Entry) string {
+			return p.Subject() + "\t" + p.Record.String()
+		})
+	}
+	if len(r.RolledBack) > 0 {
+		output.Section(table, "\nStill rolled back", r.RolledBack, statusPauses, func(g rolledback.Group) string {
+			return g.Names() + ": until a new version changes each, or until `" + g.Command() + "`"
+		})
+	}
+}
+
+func printSections(table io.Writer, r overview.Report) {
+	for _, s := range r.Sections() {
+		output.Section(table, "\n"+s.Title+": "+sectionSummary(s)+neverConnected(s), s.Problems, statusRows, func(p overview.Item) string {
+			return p.Workspace + "/" + p.Name + "\t" + p.State + "\t" + output.OrDash(p.Message)
+		})
+	}
+}
+
+func printApprovals(table io.Writer, r overview.Report) {
+	approvals := "unknown"
+	if r.PendingApprovals != nil {
+		approvals = fmt.Sprint(len(r.PendingApprovals))
+	}
+	if slices.ContainsFunc(r.Bundles.Problems, func(p overview.Item) bool { return p.State == fleet.BundleReasonWaitingForApproval }) {
+		approvals += " for cluster registrations; see Bundles for rollouts"
+	}
+	output.Section(table, "\nPending approvals: "+approvals, r.PendingApprovals, statusRows, func(p explain.Request) string {
+		return fmt.Sprintf("%s/%s\t%s\tcluster %s", p.Workspace, p.Name, p.Reason, cmp.Or(p.Cluster, p.NewCluster, "unknown"))
+	})
+}
+
+func printExpiries(table io.Writer, r overview.Report, s overview.Snapshot) {
+	heading := fmt.Sprintf("\nExpiring within 30 days: %d", len(r.Expiries))
+	if s.Unknown(fleet.ClusterRegistrationTokenResourceName) != "" {
+		heading += "; unknown for registration tokens"
+	}
+	output.Section(table, heading, r.Expiries, statusRows, func(e overview.Expiry) string {
+		return e.Subject() + "\t" + e.What + "\t" + output.Until(&e.Expires, s.Now)
+	})
+}
+
+func printTokens(table io.Writer, r overview.Report) {
+	if r.PermanentTokens > 0 {
+		fmt.Fprintf(table, "\nClusters with a permanent token: %d (see `fleet cluster set-token-ttl --help`)\n", r.PermanentTokens)
+	}
+	if r.OlderSigningKey > 0 {
+		fmt.Fprintf(table, "\nClusters that depend on an older signing key: %d (keep accepting that key; connected agents are renewed)\n", r.OlderSigningKey)
+	}
+	if r.SignersDiffer {
+		fmt.Fprintln(table, "  The hub's API server and controller manager sign with different keys. Keep accepting both, or give them the same key.")
+	}
+	if len(r.OutdatedTokens) > 0 {
+		heading := fmt.Sprintf("\nPermanent tokens with an older signing key: %d", len(r.OutdatedTokens))
+		output.Section(table, heading, r.OutdatedTokens, statusRows, func(p overview.Item) string { return p.Workspace + "/" + p.Name + ": " + p.Message })
+	}
+}
+
+func printUnknown(table io.Writer, r overview.Report) {
+	unknown := slices.Clone(r.Unknown)
+	for _, c := range r.Controllers {
+		if c.State == overview.Unknown {
+			unknown = append(unknown, c.Message+": whether "+c.Name+" is running")
+		}
+	}
+	if len(unknown) > 0 {
+		output.Section(table, "\nThis status is incomplete", unknown, len(unknown), func(reason string) string { return reason })
+	}
 }
 
 func neverConnected(s overview.NamedSection) string {
@@ -138,9 +174,9 @@ func neverConnected(s overview.NamedSection) string {
 	case s.Title != "Clusters":
 		return fmt.Sprintf("; %d only for clusters that have never connected", s.NeverConnected)
 	case s.NoEnrollmentFile > 0:
-		return fmt.Sprintf("; %d declared that have never connected, %d of them with no valid enrollment file", s.NeverConnected, s.NoEnrollmentFile)
+		return fmt.Sprintf("; %d declared but never connected, %d of them with no valid enrollment file", s.NeverConnected, s.NoEnrollmentFile)
 	}
-	return fmt.Sprintf("; %d declared that have never connected", s.NeverConnected)
+	return fmt.Sprintf("; %d declared but never connected", s.NeverConnected)
 }
 
 func sectionSummary(s overview.NamedSection) string {
