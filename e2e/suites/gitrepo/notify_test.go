@@ -94,7 +94,7 @@ func TestBadCommitIsReportedOnceToAWebhookAndToGitea(t *testing.T) {
 
 	// The last cluster never connects.
 	require.NoError(t, stage.Create(t.Context(), f.Hub, stage.Clusters, "Cluster", f.namespace, &fleet.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "offline"}}))
-	success := fmt.Sprintf("success: ready on %d of %d clusters, 1 offline", clusters, clusters+1)
+	success := fmt.Sprintf("success: ready on %d of %d clusters (+1 never connected)", clusters, clusters)
 	good := f.push(folders("1", "a", "b", "unchanged"))
 	f.create(fleet.GitRepoSpec{
 		Repo: "http://" + address + "/owner/app.git", ClientSecretName: "auth", CommitStatus: &fleet.CommitStatusSpec{Provider: "gitea"},
@@ -104,7 +104,7 @@ func TestBadCommitIsReportedOnceToAWebhookAndToGitea(t *testing.T) {
 
 	f.patch(`{"spec":{"commitStatus":{"secretRef":{"name":"api"}}}}`)
 	bad := f.push(gittest.Files{"a/fleet.yaml": "defaultNamespace: broken\n", "b/fleet.yaml": "defaultNamespace: broken\n"})
-	assert.NotContains(t, awaitStatus(bad, fmt.Sprintf("failure: ready on 0 of %d clusters, %d failed, 1 offline", clusters+1, clusters)), "success")
+	assert.NotContains(t, awaitStatus(bad, fmt.Sprintf("failure: ready on 0 of %d clusters, %d failed (+1 never connected)", clusters, clusters)), "success")
 	receiver.Await(t, limit, "DeployFailed Bundle/app-a")
 
 	fixed := f.push(folders("2", "a", "b"))
