@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"path"
 
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 )
+
+const requestsMetric = "apiserver_request_total"
 
 // Counters measure work in units that do not depend on the machine's speed or load. They start again when a process restarts.
 type Counters struct {
@@ -31,8 +34,8 @@ func (c Counters) Minus(times float64, other Counters) Counters {
 
 // Counters reads the metrics of the API server and the controller. It needs HubOptions.WithCounters.
 func (h *Hub) Counters(ctx context.Context) (Counters, error) {
-	const allocated, requests = "go_memstats_alloc_bytes_total", "apiserver_request_total"
-	apiServer, err := sumCounters(h.Hub.Kube.Discovery().RESTClient().Get().AbsPath("/metrics").SetHeader("Accept", "text/plain").DoRaw(ctx))
+	const allocated = "go_memstats_alloc_bytes_total"
+	apiServer, err := sumCounters(h.apiServerMetrics(ctx))
 	if err != nil {
 		return Counters{}, fmt.Errorf("the API server's metrics: %w", err)
 	}
@@ -40,7 +43,31 @@ func (h *Hub) Counters(ctx context.Context) (Counters, error) {
 	if err != nil {
 		return Counters{}, fmt.Errorf("the controller's metrics: %w", err)
 	}
-	return Counters{Requests: apiServer[requests], APIServerKiB: apiServer[allocated] / 1024, ControllerKiB: controller[allocated] / 1024}, nil
+	return Counters{Requests: apiServer[requestsMetric], APIServerKiB: apiServer[allocated] / 1024, ControllerKiB: controller[allocated] / 1024}, nil
+}
+
+// Responses counts what the API server has answered since it started, by keys such as "POST bundledeployments 409".
+func (h *Hub) Responses(ctx context.Context) (map[string]int, error) {
+	page, err := h.apiServerMetrics(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("the API server's metrics: %w", err)
+	}
+	parser := expfmt.NewTextParser(model.UTF8Validation)
+	families, err := parser.TextToMetricFamilies(bytes.NewReader(page))
+	responses := map[string]int{}
+	for _, metric := range families[requestsMetric].GetMetric() {
+		labels := map[string]string{}
+		for _, label := range metric.GetLabel() {
+			labels[label.GetName()] = label.GetValue()
+		}
+		key := fmt.Sprintf("%s %s %s", labels["verb"], path.Join(labels["resource"], labels["subresource"]), labels["code"])
+		responses[key] += int(metric.GetCounter().GetValue())
+	}
+	return responses, err
+}
+
+func (h *Hub) apiServerMetrics(ctx context.Context) ([]byte, error) {
+	return h.Hub.Kube.Discovery().RESTClient().Get().AbsPath("/metrics").SetHeader("Accept", "text/plain").DoRaw(ctx)
 }
 
 // sumCounters adds up the series of each counter on a page of metrics.

@@ -167,6 +167,9 @@ func (h *Hub) Remove() error {
 	return errors.Join(append(errs, h.plane.Remove(ctx))...)
 }
 
+// LimitAPIServerCPU gives the API server at most that many cores from now on. It needs root.
+func (h *Hub) LimitAPIServerCPU(cores float64) error { return h.plane.LimitAPIServerCPU(cores) }
+
 // AuditLog is where the API server writes down all requests.
 func (h *Hub) AuditLog() string { return h.plane.AuditLog() }
 

@@ -118,6 +118,9 @@ func (c *ControlPlane) startAPIServer(ctx context.Context) error {
 	if err := c.start(ctx, spec); err != nil {
 		return err
 	}
+	if err := c.applyCPULimit(); err != nil {
+		return err
+	}
 	return c.await(ctx, apiServer, "passes /readyz and has the default namespace", c.serverReady())
 }
 

@@ -36,6 +36,8 @@ type ControlPlane struct {
 	slot      *slot
 	ca        []byte
 	processes map[string]*proc.Process
+	// apiServerCgroup is empty unless the API server has a CPU limit.
+	apiServerCgroup string
 }
 
 // Up builds what is missing, starts a control plane and returns when it is ready for use. A folder that was used before is

@@ -16,6 +16,9 @@ func (c *ControlPlane) Stop(ctx context.Context) error {
 		problems = append(problems, c.end(ctx, component))
 	}
 	problems = append(problems, clearNodes(ctx, c.state, c.slot))
+	if c.apiServerCgroup != "" {
+		problems = append(problems, removeCgroups(ctx, []string{c.apiServerCgroup}))
+	}
 	c.slot.release()
 	return errors.Join(problems...)
 }

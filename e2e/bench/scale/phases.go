@@ -41,6 +41,11 @@ func (m *measurement) join(ctx context.Context, phase *Phase) error {
 }
 
 func (m *measurement) deploy(ctx context.Context, phase *Phase) error {
+	if m.APIServerCores > 0 {
+		if err := m.hub.LimitAPIServerCPU(m.APIServerCores); err != nil {
+			return err
+		}
+	}
 	began := time.Now()
 	var bundles []string
 	for _, workspace := range m.workspaces() {
@@ -116,6 +121,7 @@ func (m *measurement) idle(ctx context.Context, _ *Phase) error {
 }
 
 func (m *measurement) restartAPIServer(ctx context.Context, phase *Phase) error {
+	m.responses = nil // the new process counts from zero
 	if err := m.restart(ctx, phase, m.hub.RestartAPIServer); err != nil {
 		return err
 	}

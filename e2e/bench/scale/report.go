@@ -35,6 +35,8 @@ type Phase struct {
 	StorageMB     float64                `json:"storageMB"`
 	// Work is nil for the phases that are not counted. That of Relist is of one round.
 	Work *Work `json:"work,omitempty"`
+	// Responses are the API server's most frequent ones, by verb, resource and HTTP status.
+	Responses map[string]int `json:"responses,omitempty"`
 }
 
 // Cores is the average CPU use of a process.
@@ -59,6 +61,8 @@ type Run struct {
 	HeartbeatSeconds float64          `json:"heartbeatSeconds,omitempty"`
 	CheckinSeconds   float64          `json:"checkinSeconds,omitempty"`
 	Phases           map[string]Phase `json:"phases"`
+	// APIServerCores is the CPU limit of the API server after the joins, or 0.
+	APIServerCores float64 `json:"apiServerCores,omitempty"`
 	// Unfinished is the phase that failed or was interrupted.
 	Unfinished string `json:"unfinished,omitempty"`
 	// Offline counts the Clusters that were reported offline at any time after the joins.

@@ -43,6 +43,8 @@ type Options struct {
 	Restart bool
 	// Profile needs a binary from BuildWithProfiler.
 	Profile bool
+	// APIServerCores limits the API server's CPU after the joins, unless it is 0.
+	APIServerCores float64
 }
 
 type measurement struct {
@@ -59,6 +61,8 @@ type measurement struct {
 	restarted   time.Time
 	lastRestart restartTimes
 	contacts    contacts
+	// responses has the API server's totals at the end of the last phase.
+	responses map[string]int
 
 	mu     sync.Mutex
 	agents []*simulated.Agent
@@ -80,7 +84,7 @@ func Measure(ctx context.Context, o Options) (Run, error) {
 		m := &measurement{
 			Options: o, hub: h, sockets: sockets, meter: meter{processes: map[string]metered{}}, contacts: contacts{},
 			run: Run{
-				Clusters: o.Clusters, Bundles: o.Bundles, WorkspaceSize: o.WorkspaceSize,
+				Clusters: o.Clusters, Bundles: o.Bundles, WorkspaceSize: o.WorkspaceSize, APIServerCores: o.APIServerCores,
 				HeartbeatSeconds: o.Heartbeat.Seconds(), CheckinSeconds: o.Checkin.Seconds(), Phases: map[string]Phase{},
 			},
 		}
@@ -146,9 +150,11 @@ func (m *measurement) measure(ctx context.Context, name string, run func(context
 	if phase.StorageMB, err = m.hub.StorageMB(ctx); err != nil {
 		m.Hub.Tell("cannot read etcd's size: %v", err)
 	}
+	phase.Responses = m.responsesSinceLastPhase(ctx)
 	m.run.Phases[name] = phase
 	m.run.Offline, m.run.Redeployed = m.contacts.offline(), m.sum(func(a simulated.Activity) int { return a.Redeployed })
 	m.Hub.Tell("%s took %.0f s; %s, other programs %.2f", name, phase.Seconds, describeLoad(before, after), phase.CoresOfOthers)
+	m.Hub.Tell("  most frequent responses: %s", describeResponses(phase.Responses))
 	for _, figure := range slices.Concat(m.run.phaseFigures(name), m.run.totals()) {
 		m.Hub.Tell("  %s: %s", figure.name, bench.Number(figure.value))
 	}

@@ -43,6 +43,7 @@ func scaleCommand() *cli.Command {
 			&cli.DurationFlag{Name: "heartbeat", Usage: "interval of the agents' heartbeats", Value: time.Minute, DefaultText: "1m, and 3m above 5,000 clusters"},
 			&cli.DurationFlag{Name: "checkin", Usage: "interval of the agents' check-ins", DefaultText: "15m, and 1h above 5,000 clusters"},
 			&cli.UintFlag{Name: "workspace-size", Usage: "clusters in each workspace", DefaultText: "all, and 1,000 above 5,000 clusters"},
+			&cli.Float64Flag{Name: "apiserver-cores", Usage: "CPU limit of the API server after the joins; needs root", DefaultText: "none"},
 			&cli.BoolFlag{Name: "profile", Usage: "write each phase's CPU and heap profiles to " + scale.ProfileDir},
 		),
 		Before: prepareScale,
@@ -112,6 +113,7 @@ func measureSizes(c *cli.Context, place *place) ([][]scale.Run, error) {
 				Restart: c.String("restarts") == "all" || c.String("restarts") == "largest" && n == slices.Max(sizes),
 			}
 			o.Hub.Gateway, o.WorkspaceSize = c.Bool("gateway"), int(c.Uint("workspace-size"))
+			o.APIServerCores = c.Float64("apiserver-cores")
 			if n > largeHub && !c.IsSet("heartbeat") {
 				o.Heartbeat = largeHubHeartbeat
 			}

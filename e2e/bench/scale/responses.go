@@ -1,0 +1,47 @@
+package scale
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// frequentResponses is how many kinds of response a phase keeps.
+const frequentResponses = 15
+
+// responsesSinceLastPhase returns the most frequent responses of the API server, which show the requests that are repeated.
+func (m *measurement) responsesSinceLastPhase(ctx context.Context) map[string]int {
+	totals, err := m.hub.Responses(ctx)
+	if err != nil {
+		m.Hub.Tell("cannot count the responses, so the next phase includes them: %v", err)
+		return nil
+	}
+	added := map[string]int{}
+	for response, total := range totals {
+		if count := total - m.responses[response]; count > 0 {
+			added[response] = count
+		}
+	}
+	m.responses = totals
+	for _, rare := range byFrequency(added)[min(frequentResponses, len(added)):] {
+		delete(added, rare)
+	}
+	return added
+}
+
+func byFrequency(responses map[string]int) []string {
+	return slices.SortedFunc(maps.Keys(responses), func(a, b string) int {
+		return cmp.Or(cmp.Compare(responses[b], responses[a]), cmp.Compare(a, b))
+	})
+}
+
+func describeResponses(responses map[string]int) string {
+	var parts []string
+	for _, response := range byFrequency(responses) {
+		parts = append(parts, fmt.Sprintf("%d × %s", responses[response], response))
+	}
+	return strings.Join(parts, ", ")
+}
