@@ -32,25 +32,28 @@ func TestReferenceAPI(t *testing.T) {
 		}
 		fmt.Fprintf(&index, "- [%s](#%s)\n", kind, anchor(kind))
 		fmt.Fprintf(&sections, "\n## %s\n\n%s Scope: %s.\n\n| Field | Type | Description |\n|---|---|---|\n%s",
-			kind, tableCell(schema.Description), crd.Spec.Scope, fieldRows(kind, "", schema, seen))
+			kind, tableCell(schema.Description), crd.Spec.Scope, fieldRows(t, kind, "", schema, seen))
 	}
 	doctest.Section(t, root+"/docs/reference/api.md", "api", index.String()+sections.String())
 }
 
 // fieldRows lists the fields below schema. A struct is spelled out once; seen maps it to a link to that place.
-func fieldRows(kind, prefix string, schema crds.JSONSchemaProps, seen map[string]string) string {
+func fieldRows(t *testing.T, kind, prefix string, schema crds.JSONSchemaProps, seen map[string]string) string {
+	t.Helper()
 	var rows strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(schema.Properties)) {
 		field, path := schema.Properties[name], prefix+name
 		typeName, suffix, element := fieldType(field)
 		text, members := fieldDescription(field, slices.Contains(schema.Required, name)), ""
 		if len(element.Properties) > 0 && !kubernetesType.MatchString(path) {
-			shape := (&crds.JSONSchemaProps{Properties: element.Properties}).String()
+			encoded, err := yaml.Marshal(element.Properties) // String differs for some equal schemas
+			require.NoError(t, err)
+			shape := string(encoded)
 			if first, repeated := seen[shape]; repeated {
 				text += " Same fields as " + first + "."
 			} else {
 				seen[shape] = fmt.Sprintf("`%s` of [%s](#%s)", path, kind, anchor(kind))
-				members = fieldRows(kind, path+suffix+".", element, seen)
+				members = fieldRows(t, kind, path+suffix+".", element, seen)
 			}
 		}
 		fmt.Fprintf(&rows, "| `%s` | %s | %s |\n%s", path, typeName, text, members)
