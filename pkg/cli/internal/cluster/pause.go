@@ -21,7 +21,7 @@ var clusterPauses = pausing.Kind[fleet.Cluster]{
 
 func pauseCommand() *cli.Command {
 	return clusterPauses.PauseCommand("Keep clusters on the versions that they run",
-		"A paused cluster gets no new versions, rollbacks or agent upgrades. Rollouts continue without it.", "edge-1 edge-2")
+		"A paused cluster gets no new versions, rollbacks or agent upgrades. Rollouts skip it, unless it is a stage's only cluster.", "edge-1 edge-2")
 }
 
 func resumeCommand() *cli.Command {
