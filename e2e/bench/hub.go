@@ -59,6 +59,8 @@ type HubOptions struct {
 	ControllerEnv []string
 	// WithCounters makes the controller serve its metrics, which Hub.Counters needs.
 	WithCounters bool
+	// WithControllerRelay puts a TCP relay between the controller and the API server, which Hub.Overload needs.
+	WithControllerRelay bool
 	// Out gets the progress of builds.
 	Out io.Writer
 }
@@ -80,6 +82,8 @@ type Hub struct {
 	controllerStopped bool
 	// metricsAddress is empty unless the controller serves its metrics.
 	metricsAddress string
+	// controllerRelay may be nil.
+	controllerRelay *shim.TCP
 }
 
 // RaiseHub starts a new hub. API server and controller manager have the limits that they come with, not the lab's wider
@@ -142,7 +146,12 @@ func (h *Hub) furnish(ctx context.Context, o HubOptions) error {
 			return err
 		}
 	}
-	h.controller, err = h.StartController(ctx, h.controllerArgs()...)
+	if o.WithControllerRelay {
+		if h.controllerRelay, err = shim.NewTCP(h.plane.URL); err != nil {
+			return err
+		}
+	}
+	h.controller, err = h.startController(ctx)
 	return err
 }
 
@@ -164,11 +173,11 @@ func (h *Hub) Remove() error {
 	if h.shim != nil {
 		h.shim.Close()
 	}
+	if h.controllerRelay != nil {
+		h.controllerRelay.Close()
+	}
 	return errors.Join(append(errs, h.plane.Remove(ctx))...)
 }
-
-// LimitAPIServerCPU gives the API server at most that many cores from now on. It needs root.
-func (h *Hub) LimitAPIServerCPU(cores float64) error { return h.plane.LimitAPIServerCPU(cores) }
 
 // AuditLog is where the API server writes down all requests.
 func (h *Hub) AuditLog() string { return h.plane.AuditLog() }

@@ -54,7 +54,7 @@ func (h *Hub) RestartExitedController(ctx context.Context) (bool, error) {
 	if h.controller.Running() {
 		return false, nil
 	}
-	controller, err := h.StartController(ctx, h.controllerArgs()...)
+	controller, err := h.startController(ctx)
 	if err != nil {
 		return false, err
 	}

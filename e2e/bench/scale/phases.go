@@ -41,16 +41,16 @@ func (m *measurement) join(ctx context.Context, phase *Phase) error {
 }
 
 func (m *measurement) deploy(ctx context.Context, phase *Phase) error {
-	if m.APIServerCores > 0 {
-		if err := m.hub.LimitAPIServerCPU(m.APIServerCores); err != nil {
-			return err
-		}
-	}
 	began := time.Now()
 	var bundles []string
 	for _, workspace := range m.workspaces() {
 		var err error
 		if bundles, err = fanout.CreateBundlesIn(ctx, m.hub, workspace, m.Bundles); err != nil {
+			return err
+		}
+	}
+	if m.APIServerCores > 0 {
+		if err := m.overloadLastQuarter(ctx); err != nil {
 			return err
 		}
 	}
@@ -64,6 +64,19 @@ func (m *measurement) deploy(ctx context.Context, phase *Phase) error {
 	}
 	phase.Reached = time.Since(began).Seconds()
 	return m.awaitClusters(ctx, agentBundles+m.Bundles)
+}
+
+// overloadLastQuarter first lets the hub grow at full speed, because only a large one needs minutes for a list.
+func (m *measurement) overloadLastQuarter(ctx context.Context) error {
+	threshold := m.Clusters*agentBundles + m.Clusters*m.Bundles*3/4
+	err := m.await(ctx, "BundleDeployments are deployed before the overload", threshold, func() (int, error) {
+		return m.sum(func(a simulated.Activity) int { return a.Deployed }), nil
+	})
+	if err != nil {
+		return err
+	}
+	m.Hub.Tell("limiting the API server to %g cores, and resetting the controller's connections", m.APIServerCores)
+	return m.hub.Overload(m.APIServerCores)
 }
 
 // readyClusters adds up the Bundles of one name in all workspaces.

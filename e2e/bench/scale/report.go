@@ -2,8 +2,6 @@ package scale
 
 import (
 	"fmt"
-	"io"
-	"slices"
 
 	"github.com/rancher/fleet/e2e/bench"
 	"github.com/rancher/fleet/e2e/bench/simulated"
@@ -61,7 +59,7 @@ type Run struct {
 	HeartbeatSeconds float64          `json:"heartbeatSeconds,omitempty"`
 	CheckinSeconds   float64          `json:"checkinSeconds,omitempty"`
 	Phases           map[string]Phase `json:"phases"`
-	// APIServerCores is the CPU limit of the API server after the joins, or 0.
+	// APIServerCores is the CPU limit of an overloaded API server, or 0.
 	APIServerCores float64 `json:"apiServerCores,omitempty"`
 	// Unfinished is the phase that failed or was interrupted.
 	Unfinished string `json:"unfinished,omitempty"`
@@ -108,6 +106,20 @@ func (r Run) costWithoutIdleLoad(phase string) float64 {
 	return r.cost(phase) * (1 - idleCores/r.Phases[phase].Cores(bench.ProcessController))
 }
 
+// These figures also appear on the results page.
+const (
+	joinRate          = "joins a second"
+	apiServerRecovery = "API server restart until all agents watch, s"
+	gatewayRecovery   = "gateway restart until all agents watch, s"
+	offlineClusters   = "Clusters reported offline after the joins"
+	redeployments     = "redeployments"
+	controllerExits   = "controller exits"
+	controllerMemory  = "controller peak memory, MB"
+	repeatedCreates   = "repeated creates of BundleDeployments"
+)
+
+func (r Run) rolloutTime() string { return fmt.Sprintf("%d bundles Ready everywhere, s", r.Bundles) }
+
 type figure struct {
 	name   string
 	value  float64
@@ -125,12 +137,13 @@ func (r Run) timeFigures(name string) []figure {
 	}
 	switch name {
 	case Join:
-		return []figure{{"joins a second", float64(r.Clusters) / phase.Reached, nil}, {"controller CPU per join, ms", r.cost(Join), nil}}
+		return []figure{{joinRate, float64(r.Clusters) / phase.Reached, nil}, {"controller CPU per join, ms", r.cost(Join), nil}}
 	case Deploy:
-		return []figure{
-			{fmt.Sprintf("%d bundles Ready everywhere, s", r.Bundles), phase.Reached, nil},
-			{"controller CPU per BundleDeployment, ms", r.cost(Deploy), nil},
+		figures := []figure{{r.rolloutTime(), phase.Reached, nil}, {"controller CPU per BundleDeployment, ms", r.cost(Deploy), nil}}
+		if phase.Responses != nil {
+			figures = append(figures, figure{repeatedCreates, float64(phase.Responses[repeatedCreate]), nil})
 		}
+		return figures
 	case Idle:
 		return []figure{
 			{"idle controller, cores", phase.Cores(bench.ProcessController), nil},
@@ -138,20 +151,26 @@ func (r Run) timeFigures(name string) []figure {
 			{"idle CPU of all hub processes per cluster, ms a minute", 60_000 * phase.hubCores() / float64(r.Clusters), bench.AtMost(11.5)},
 		}
 	case APIServerRestart:
-		return []figure{{"API server restart until it is ready, s", phase.Outage, nil}, {"API server restart until all agents watch, s", phase.Reached, bench.AtMost(300)}}
+		return []figure{{"API server restart until it is ready, s", phase.Outage, nil}, {apiServerRecovery, phase.Reached, bench.AtMost(300)}}
 	case GatewayRestart:
-		return []figure{{"gateway restart until all agents watch, s", phase.Reached, bench.AtMost(300)}}
+		return []figure{{gatewayRecovery, phase.Reached, bench.AtMost(300)}}
 	}
 	return nil
 }
 
-// atDefaultSettings returns a budget only for a run with one workspace and the default heartbeat interval.
-func (r Run) atDefaultSettings(budget *bench.Budget) *bench.Budget {
+func (r Run) deployments() float64 { return float64(r.Clusters * r.Bundles) }
+
+// rolloutBudget is how many times as long as in the smallest run a rollout may take. Not all settings have one.
+func (r Run) rolloutBudget(smallest Run) *bench.Budget {
 	hasSeveralWorkspaces := r.WorkspaceSize > 0 && r.WorkspaceSize < r.Clusters
-	if hasSeveralWorkspaces || r.HeartbeatSeconds > simulated.HeartbeatInterval.Seconds() {
+	switch {
+	case r.Clusters == 7000 && smallest.Clusters == 1000:
+		return bench.AtMost(20)
+	case hasSeveralWorkspaces || r.HeartbeatSeconds > simulated.HeartbeatInterval.Seconds():
 		return nil
 	}
-	return budget
+	// Four times as many clusters may take 6.5 times as long.
+	return bench.AtMost(6.5 / 4 * float64(r.Clusters) / float64(smallest.Clusters))
 }
 
 func (r Run) cpuShare(label, process string) figure {
@@ -167,10 +186,10 @@ func (r Run) cpuShare(label, process string) figure {
 
 func (r Run) totals() []figure {
 	figures := []figure{
-		{"Clusters reported offline after the joins", float64(r.Offline), bench.AtMost(0)},
-		{"redeployments", float64(r.Redeployed), bench.AtMost(0)},
-		{"controller exits", float64(r.ControllerExits), nil},
-		{"controller peak memory, MB", r.PeakMB(bench.ProcessController), bench.AtMost(1100)},
+		{offlineClusters, float64(r.Offline), bench.AtMost(0)},
+		{redeployments, float64(r.Redeployed), bench.AtMost(0)},
+		{controllerExits, float64(r.ControllerExits), nil},
+		{controllerMemory, r.PeakMB(bench.ProcessController), bench.AtMost(1100)},
 		{"API server peak memory, MB", r.PeakMB(bench.ProcessAPIServer), nil},
 		{"etcd peak memory, MB", r.PeakMB(bench.ProcessEtcd), nil},
 		{"etcd database, MB", r.StorageMB(), nil},
@@ -223,9 +242,15 @@ func (r Run) ratios(phase string, smallest Run) (figures []figure) {
 	}
 	switch phase {
 	case Deploy:
-		// Four times as many clusters may take 6.5 times as long.
-		budget := bench.AtMost(6.5 / 4 * float64(r.Clusters) / float64(smallest.Clusters))
-		add("time until the bundles are Ready"+relative, func(r Run) float64 { return r.Phases[Deploy].Reached }, r.atDefaultSettings(budget))
+		add("time until the bundles are Ready"+relative, func(r Run) float64 { return r.Phases[Deploy].Reached }, r.rolloutBudget(smallest))
+		add("requests per BundleDeployment"+relative, func(r Run) float64 { return r.netWork(Deploy).Requests / r.deployments() }, bench.AtMost(1.1))
+		add("controller allocations per BundleDeployment"+relative, func(r Run) float64 { return r.netWork(Deploy).ControllerKiB / r.deployments() }, bench.AtMost(1.4))
+	case APIServerRestart:
+		// The small rollout is a measure of the machine's speed.
+		if restart, rollout := r.Phases[phase].Reached, smallest.Phases[Deploy].Reached; restart > 0 && rollout > 0 {
+			name := fmt.Sprintf("API server restart until all agents watch, relative to the rollout to %d clusters", smallest.Clusters)
+			figures = append(figures, figure{name, restart / rollout, bench.AtMost(4)})
+		}
 	case Relist:
 		add("API server allocations per reconnection"+relative, Run.reconnectionKiB, bench.AtMost(1.3))
 	}
@@ -257,26 +282,4 @@ func (r Run) size() string {
 		return fmt.Sprintf("%d clusters (phase %s did not finish)", r.Clusters, r.Unfinished)
 	}
 	return fmt.Sprintf("%d clusters", r.Clusters)
-}
-
-// WriteTable writes one column for each size. The rows are in the order of the largest, which has the most.
-func (r Report) WriteTable(out io.Writer) {
-	header := []string{"measure"}
-	for _, run := range r.Runs {
-		header = append(header, run.size())
-	}
-	var names []string
-	cells := map[string][]string{}
-	for column, run := range slices.Backward(r.Runs) {
-		for _, f := range run.figures(r.Runs[0]) {
-			if cells[f.name] == nil {
-				names, cells[f.name] = append(names, f.name), make([]string, len(r.Runs))
-			}
-			cells[f.name][column] = bench.Number(f.value)
-		}
-	}
-	bench.TableHeader(out, header...)
-	for _, name := range names {
-		bench.Row(out, append([]string{name}, cells[name]...)...)
-	}
 }

@@ -9,8 +9,10 @@ import (
 	"strings"
 )
 
-// frequentResponses is how many kinds of response a phase keeps.
+// frequentResponses is how many kinds of response a phase keeps, besides repeatedCreate.
 const frequentResponses = 15
+
+const repeatedCreate = "POST bundledeployments 409"
 
 // responsesSinceLastPhase returns the most frequent responses of the API server, which show the requests that are repeated.
 func (m *measurement) responsesSinceLastPhase(ctx context.Context) map[string]int {
@@ -27,7 +29,9 @@ func (m *measurement) responsesSinceLastPhase(ctx context.Context) map[string]in
 	}
 	m.responses = totals
 	for _, rare := range byFrequency(added)[min(frequentResponses, len(added)):] {
-		delete(added, rare)
+		if rare != repeatedCreate {
+			delete(added, rare)
+		}
 	}
 	return added
 }

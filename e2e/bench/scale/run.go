@@ -43,7 +43,7 @@ type Options struct {
 	Restart bool
 	// Profile needs a binary from BuildWithProfiler.
 	Profile bool
-	// APIServerCores limits the API server's CPU after the joins, unless it is 0.
+	// APIServerCores overloads the hub in the last quarter of the rollout and afterwards, unless it is 0.
 	APIServerCores float64
 }
 
@@ -79,6 +79,7 @@ func Measure(ctx context.Context, o Options) (Run, error) {
 	o.Checkin = cmp.Or(o.Checkin, config.DefaultCheckinInterval)
 	o.WorkspaceSize = min(cmp.Or(o.WorkspaceSize, o.Clusters), o.Clusters)
 	o.Hub.WithoutAudit, o.Hub.WithCounters, o.Hub.Timeout = true, true, runTimeout
+	o.Hub.WithControllerRelay = o.APIServerCores > 0
 	o.Hub.ControllerEnv = append(slices.Clone(o.Hub.ControllerEnv), socketsVariable+"="+sockets)
 	return bench.On(ctx, o.Hub, func(ctx context.Context, h *bench.Hub) (Run, error) {
 		m := &measurement{

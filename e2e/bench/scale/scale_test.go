@@ -26,6 +26,7 @@ func TestAgentsReconnectAfterBothRestartsWithoutRedeploying(t *testing.T) {
 	require.Len(t, run.Phases, 8)
 	require.Positive(t, run.Phases[Deploy].Work.Requests)
 	require.Positive(t, run.Phases[Deploy].Work.ControllerKiB)
+	require.NotEmpty(t, run.Phases[Deploy].Responses)
 	require.Positive(t, run.Phases[Relist].Work.Requests)
 	require.Zero(t, run.Redeployed)
 	for _, process := range []string{bench.ProcessController, bench.ProcessGateway, bench.ProcessAPIServer, bench.ProcessEtcd} {
@@ -63,17 +64,14 @@ func TestResultsCompareOnlyFinishedPhases(t *testing.T) {
 		{Clusters: 10, Bundles: 5, Phases: map[string]Phase{Join: phase(1), Deploy: phase(1)}},
 		{Clusters: 100, Bundles: 5, Phases: map[string]Phase{Join: phase(15)}, Unfinished: Deploy},
 	}}
-	values := map[string]float64{}
-	for _, result := range report.Results() {
-		values[result.Name] = result.Median
-	}
+	values := valuesOf(report.Runs...)
 	const unfinished = "100 clusters (phase deploy did not finish): "
 	require.InDelta(t, 20, values["10 clusters: controller CPU per BundleDeployment, ms"], 1e-9)
 	require.InDelta(t, 1.5, values[unfinished+"controller CPU per join, relative to 10 clusters"], 1e-9)
 	require.NotContains(t, values, unfinished+"controller CPU per BundleDeployment, relative to 10 clusters")
 }
 
-func TestTheTableHasAColumnForEachSize(t *testing.T) {
+func TestReconnectionsAreCountedWithoutTheLowerIdleLoad(t *testing.T) {
 	run := func(clusters int, reconnectKiB float64) Run {
 		return Run{Clusters: clusters, Phases: map[string]Phase{
 			Idle:    {Seconds: 60, Work: &Work{Counters: bench.Counters{APIServerKiB: 6000}, Seconds: 60}},
@@ -81,11 +79,42 @@ func TestTheTableHasAColumnForEachSize(t *testing.T) {
 			Relist:  {Work: &Work{Counters: bench.Counters{APIServerKiB: 100 + reconnectKiB*float64(clusters)}, Seconds: 10}},
 		}}
 	}
+	values := valuesOf(run(10, 200), run(40, 300))
+	require.InDelta(t, 200, values["10 clusters: API server allocations per reconnection, KiB"], 1e-9)
+	require.InDelta(t, 1.5, values["40 clusters: API server allocations per reconnection, relative to 10 clusters"], 1e-9)
+}
+
+func valuesOf(runs ...Run) map[string]float64 {
+	values := map[string]float64{}
+	for _, result := range (Report{Runs: runs}).Results() {
+		values[result.Name] = result.Median
+	}
+	return values
+}
+
+// rolloutOf has 5 bundles, and no idle load.
+func rolloutOf(clusters int, seconds float64, work bench.Counters) Run {
+	return Run{Clusters: clusters, Bundles: 5, Phases: map[string]Phase{
+		Deploy: {Reached: seconds, Work: &Work{Counters: work, Seconds: seconds}},
+		Idle:   {Seconds: 60, Work: &Work{Seconds: 60}},
+	}}
+}
+
+func TestTheTableHasAColumnForEachSize(t *testing.T) {
 	var table strings.Builder
-	Report{Runs: []Run{run(10, 200), run(40, 300)}}.WriteTable(&table)
+	Report{Runs: []Run{rolloutOf(10, 1, bench.Counters{Requests: 150}), rolloutOf(40, 1, bench.Counters{Requests: 800})}}.WriteTable(&table)
 	require.Contains(t, table.String(), "| measure | 10 clusters | 40 clusters |")
-	require.Contains(t, table.String(), "| API server allocations per reconnection, KiB | 200 | 300 |")
-	require.Contains(t, table.String(), "| API server allocations per reconnection, relative to 10 clusters |  | 1.50 |")
+	require.Contains(t, table.String(), "| requests per BundleDeployment | 3.00 | 4.00 |")
+	require.NotContains(t, table.String(), "restart")
+}
+
+func TestALargeHubIsComparedWithTheSmallestRollout(t *testing.T) {
+	large := rolloutOf(40, 100, bench.Counters{Requests: 900, ControllerKiB: 8000})
+	large.Phases[APIServerRestart] = Phase{Reached: 30}
+	values := valuesOf(rolloutOf(10, 10, bench.Counters{Requests: 150, ControllerKiB: 1000}), large)
+	require.InDelta(t, 1.5, values["40 clusters: requests per BundleDeployment, relative to 10 clusters"], 1e-9)
+	require.InDelta(t, 2, values["40 clusters: controller allocations per BundleDeployment, relative to 10 clusters"], 1e-9)
+	require.InDelta(t, 3, values["40 clusters: API server restart until all agents watch, relative to the rollout to 10 clusters"], 1e-9)
 }
 
 func TestIdleLoadIsSubtractedOnlyIfMeasured(t *testing.T) {

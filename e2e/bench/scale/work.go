@@ -43,7 +43,7 @@ func (r Run) workFigures(phase string) []figure {
 	case Join:
 		return per("join", clusters)
 	case Deploy:
-		return per("BundleDeployment", clusters*float64(r.Bundles))
+		return per("BundleDeployment", r.deployments())
 	case Idle:
 		work = idle.Counters
 		return per("idle cluster and minute", clusters*idle.Seconds/60)

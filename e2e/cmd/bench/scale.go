@@ -21,7 +21,10 @@ import (
 )
 
 const (
-	scaleName = "scale"
+	scaleName    = "scale"
+	overloadName = "overload"
+	// overloadDeployments is more than the 16,384 writes that the controller remembers.
+	overloadDeployments = 17_000
 	// Above largeHub clusters, the defaults are the settings that the sizing guide advises.
 	largeHub              = 5000
 	largeHubHeartbeat     = 3 * time.Minute
@@ -43,7 +46,8 @@ func scaleCommand() *cli.Command {
 			&cli.DurationFlag{Name: "heartbeat", Usage: "interval of the agents' heartbeats", Value: time.Minute, DefaultText: "1m, and 3m above 5,000 clusters"},
 			&cli.DurationFlag{Name: "checkin", Usage: "interval of the agents' check-ins", DefaultText: "15m, and 1h above 5,000 clusters"},
 			&cli.UintFlag{Name: "workspace-size", Usage: "clusters in each workspace", DefaultText: "all, and 1,000 above 5,000 clusters"},
-			&cli.Float64Flag{Name: "apiserver-cores", Usage: "CPU limit of the API server after the joins; needs root", DefaultText: "none"},
+			&cli.BoolFlag{Name: overloadName, Usage: "deploy 17,000 BundleDeployments through the gateway, and limit the API server's CPU; needs root"},
+			&cli.Float64Flag{Name: "apiserver-cores", Usage: "the API server's CPU limit with --overload", Value: 0.35},
 			&cli.BoolFlag{Name: "profile", Usage: "write each phase's CPU and heap profiles to " + scale.ProfileDir},
 		),
 		Before: prepareScale,
@@ -59,6 +63,12 @@ func prepareScale(c *cli.Context) error {
 		return commandline.Refusal(c, "--heartbeat must be at least 1s")
 	case c.Int("runs") > 1:
 		return commandline.Refusal(c, "scale measures each size once; remove --runs")
+	case c.IsSet("apiserver-cores") && !c.Bool(overloadName):
+		return commandline.Refusal(c, "--apiserver-cores needs --overload")
+	case c.Float64("apiserver-cores") < 0.01:
+		return commandline.Refusal(c, "--apiserver-cores must be at least 0.01")
+	case c.Bool(overloadName) && os.Geteuid() != 0:
+		return commandline.Refusal(c, "--overload creates a cgroup; run it as root")
 	case !c.Bool("profile"):
 		return nil
 	case c.IsSet("fleet") || c.IsSet("baseline"):
@@ -96,7 +106,11 @@ func runScale(c *cli.Context, place *place) error {
 	if len(runs[0]) == 0 {
 		return err
 	}
-	return errors.Join(err, save(c, place, scaleName, func(head bench.Head, subject int) scale.Report {
+	name := scaleName
+	if c.Bool(overloadName) {
+		name = overloadName
+	}
+	return errors.Join(err, save(c, place, name, func(head bench.Head, subject int) scale.Report {
 		return scale.Report{Head: head, Runs: runs[subject]}
 	}))
 }
@@ -107,23 +121,7 @@ func measureSizes(c *cli.Context, place *place) ([][]scale.Run, error) {
 	for _, n := range sizes {
 		for i, s := range place.subjects {
 			fmt.Printf("== %d agents, commit %s\n", n, s.machine.Commit)
-			o := scale.Options{
-				Hub: place.hubOptions(c, s), Clusters: n, Bundles: c.Int("b"), Concurrency: c.Int("concurrency"),
-				Heartbeat: c.Duration("heartbeat"), Checkin: c.Duration("checkin"), Rest: c.Duration("rest"), Profile: c.Bool("profile"),
-				Restart: c.String("restarts") == "all" || c.String("restarts") == "largest" && n == slices.Max(sizes),
-			}
-			o.Hub.Gateway, o.WorkspaceSize = c.Bool("gateway"), int(c.Uint("workspace-size"))
-			o.APIServerCores = c.Float64("apiserver-cores")
-			if n > largeHub && !c.IsSet("heartbeat") {
-				o.Heartbeat = largeHubHeartbeat
-			}
-			if n > largeHub && !c.IsSet("checkin") {
-				o.Checkin = largeHubCheckin
-			}
-			if n > largeHub && !c.IsSet("workspace-size") {
-				o.WorkspaceSize = largeHubWorkspaceSize
-			}
-			run, err := scale.Measure(c.Context, o)
+			run, err := scale.Measure(c.Context, scaleOptions(c, place.hubOptions(c, s), n))
 			if len(run.Phases) > 0 {
 				runs[i] = append(runs[i], run)
 			}
@@ -133,4 +131,30 @@ func measureSizes(c *cli.Context, place *place) ([][]scale.Run, error) {
 		}
 	}
 	return runs, nil
+}
+
+func scaleOptions(c *cli.Context, hub bench.HubOptions, n int) scale.Options {
+	hub.Gateway = c.Bool("gateway") || c.Bool(overloadName)
+	isLargest := n == slices.Max(c.IntSlice("n"))
+	o := scale.Options{
+		Hub: hub, Clusters: n, Bundles: c.Int("b"), Concurrency: c.Int("concurrency"), WorkspaceSize: int(c.Uint("workspace-size")),
+		Heartbeat: c.Duration("heartbeat"), Checkin: c.Duration("checkin"), Rest: c.Duration("rest"), Profile: c.Bool("profile"),
+		Restart: c.String("restarts") == "all" || c.String("restarts") == "largest" && isLargest,
+	}
+	if c.Bool(overloadName) {
+		o.APIServerCores = c.Float64("apiserver-cores")
+	}
+	if c.Bool(overloadName) && !c.IsSet("b") {
+		o.Bundles = (overloadDeployments + n - 1) / n
+	}
+	if n > largeHub && !c.IsSet("heartbeat") {
+		o.Heartbeat = largeHubHeartbeat
+	}
+	if n > largeHub && !c.IsSet("checkin") {
+		o.Checkin = largeHubCheckin
+	}
+	if n > largeHub && !c.IsSet("workspace-size") {
+		o.WorkspaceSize = largeHubWorkspaceSize
+	}
+	return o
 }

@@ -1,0 +1,40 @@
+package scale
+
+import (
+	"io"
+	"slices"
+
+	"github.com/rancher/fleet/e2e/bench"
+)
+
+// tableRows selects the figures of the results page. The command prints all, and the JSON file has their sources.
+func (r Run) tableRows() []string {
+	return []string{
+		joinRate, r.rolloutTime(), "requests per BundleDeployment", "controller allocations per BundleDeployment, KiB", repeatedCreates,
+		apiServerRecovery, gatewayRecovery, offlineClusters, redeployments, controllerExits, controllerMemory,
+	}
+}
+
+// WriteTable writes one column for each size. It leaves out a row that no run has measured.
+func (r Report) WriteTable(out io.Writer) {
+	if len(r.Runs) == 0 {
+		return
+	}
+	header := []string{"measure"}
+	cells := map[string][]string{}
+	for column, run := range r.Runs {
+		header = append(header, run.size())
+		for _, f := range run.figures(r.Runs[0]) {
+			if cells[f.name] == nil {
+				cells[f.name] = make([]string, len(r.Runs))
+			}
+			cells[f.name][column] = bench.Number(f.value)
+		}
+	}
+	bench.TableHeader(out, header...)
+	for _, name := range r.Runs[0].tableRows() {
+		if cells[name] != nil {
+			bench.Row(out, slices.Insert(cells[name], 0, name)...)
+		}
+	}
+}
