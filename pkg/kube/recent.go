@@ -30,7 +30,9 @@ type Recent[T metav1.Object] struct {
 	versions *cache.LRUExpireCache
 	// objects are what Find finds, by name.
 	objects *cache.LRUExpireCache
-	life    time.Duration
+	// expectations are the writes that Pending counts, by group.
+	expectations *cache.LRUExpireCache
+	life         time.Duration
 	// mu keeps Seen from removing an object that Created has just replaced.
 	mu sync.Mutex
 }
@@ -45,6 +47,7 @@ func NewRecent[T metav1.Object]() *Recent[T] {
 func NewRecentOf[T metav1.Object](objects int, life time.Duration) *Recent[T] {
 	return &Recent[T]{
 		versions: cache.NewLRUExpireCache(max(objects, recentVersions)), objects: cache.NewLRUExpireCache(objects), life: life,
+		expectations: cache.NewLRUExpireCache(recentObjects),
 	}
 }
 
@@ -84,6 +87,7 @@ func (r *Recent[T]) Clear() {
 	defer r.mu.Unlock()
 	r.versions.RemoveAll(all)
 	r.objects.RemoveAll(all)
+	r.expectations.RemoveAll(all)
 }
 
 // Deleted notes that the object with that UID is gone.

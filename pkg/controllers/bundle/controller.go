@@ -96,10 +96,11 @@ func (d Deps) clients() hub.Clients {
 
 type handler struct {
 	*hub.Hub
-	observe *observe.Observer
-	write   *write.Writer
-	writes  *fair.Gate
-	waker   *kube.Waker
+	observe      *observe.Observer
+	write        *write.Writer
+	writes       *fair.Gate
+	backpressure *backpressure
+	waker        *kube.Waker
 	// state is keyed by the namespace and name of the Bundle.
 	state    hub.Table[string, bundleState]
 	backlog  reportBacklog
@@ -127,6 +128,7 @@ func newHandler(clients hub.Clients) *handler {
 	return &handler{
 		Hub: h, observe: observe.New(h), write: write.New(h),
 		writes: newWriteQueue(clients.Bundles.EnqueueAfter), waker: kube.NewWaker(clients.Bundles.EnqueueAfter),
+		backpressure: newBackpressure(h),
 	}
 }
 

@@ -30,8 +30,8 @@ type outcome struct {
 	retry error
 	// more is set if the rollout can continue immediately, and stale if a cache was outdated.
 	more, stale bool
-	// queued is set if the writes wait in the write queue, which requeues the Bundle.
-	queued bool
+	// queuedBecause is set if the writes have to wait. The Bundle is requeued when they may start.
+	queuedBecause string
 }
 
 // reconcile observes a Bundle, plans and writes in rounds, and reports the result.
@@ -100,8 +100,8 @@ func (h *handler) deliver(s *bundleplan.Snapshot) error {
 	if out.plan.RequeueAfter > 0 {
 		h.Bundles.EnqueueAfter(bundle.Namespace, bundle.Name, out.plan.RequeueAfter)
 	}
-	if out.queued {
-		return errors.Join(h.reportQueued(bundle, len(out.plan.Changes)), out.retry)
+	if out.queuedBecause != "" {
+		return errors.Join(h.reportQueued(bundle, len(out.plan.Changes), out.queuedBecause), out.retry)
 	}
 	h.state.Update(keyOf(bundle), func(state *bundleState) { state.queuedSince = time.Time{} })
 	if request := out.plan.SyncRequest; request != "" {
@@ -140,7 +140,7 @@ func (h *handler) runRounds(s *bundleplan.Snapshot, out *outcome) (err error) {
 		if last || len(changes) == 0 {
 			return nil
 		}
-		if out.queued = len(changes) >= write.MaxWrites && !h.writes.Enter(keyOf(bundle)); out.queued {
+		if out.queuedBecause = h.admitWrites(s, out.plan); out.queuedBecause != "" {
 			return nil
 		}
 		written, err := h.write.Apply(s, changes)
@@ -148,13 +148,15 @@ func (h *handler) runRounds(s *bundleplan.Snapshot, out *outcome) (err error) {
 			return err
 		}
 		s.Update(written.Results)
+		isAtLimit := h.backpressure.record(bundle.Namespace, written.Results)
 		out.created, out.retry = out.created+written.Created, errors.Join(out.retry, written.Retry)
 		out.more, out.stale = out.plan.Rollout.More && written.Created > 0, written.Stale
 		if h.PausedSince(s.Pauses) {
 			out.stale, out.retry = true, errors.Join(out.retry, h.stopUnlessRolledBack(bundle))
 			s.ReadPauses(h.Namespace)
 		}
-		last = !out.more || out.stale || round >= maxRounds || out.created >= maxCreated
+		hasUsedTurn := round >= maxRounds || out.created >= maxCreated || isAtLimit
+		last = !out.more || out.stale || hasUsedTurn
 	}
 }
 

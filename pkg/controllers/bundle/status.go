@@ -79,8 +79,8 @@ func (h *handler) firstStatusDelay(hist bundleplan.History, status *fleet.Bundle
 	return h.activity.Delay(cmp.Or(before.unreportedSince, now), now)
 }
 
-// reportQueued says that a Bundle waits in the write queue. A short wait is not worth a write, which would delay the others.
-func (h *handler) reportQueued(bundle *fleet.Bundle, changes int) error {
+// reportQueued says that a Bundle waits for its turn to write. A short wait is not worth a write, which would delay the others.
+func (h *handler) reportQueued(bundle *fleet.Bundle, changes int, because string) error {
 	now := h.Clock.Now()
 	before := h.state.Update(keyOf(bundle), func(s *bundleState) { s.queuedSince = cmp.Or(s.queuedSince, now) })
 	if left := statusPause - now.Sub(cmp.Or(before.queuedSince, now)); left > 0 {
@@ -90,7 +90,7 @@ func (h *handler) reportQueued(bundle *fleet.Bundle, changes int) error {
 	if conditions.IsTrue(bundle.Status.Conditions, fleet.BundleConditionQueued) {
 		return nil
 	}
-	message := fmt.Sprintf("waiting for its turn to update %d clusters, because the hub writes %d large rollouts at a time", changes, maxLargeRollouts)
+	message := fmt.Sprintf("waiting for its turn to update %d clusters, because %s", changes, because)
 	return h.writeStatus(bundle, func(status *fleet.BundleStatus) {
 		conditions.SetCondition(&status.Conditions, fleet.BundleConditionQueued, metav1.ConditionTrue, fleet.BundleReasonWaitingForOtherRollouts, message, now)
 		if ready := conditions.GetCondition(status.Conditions, fleet.BundleConditionReady); ready == nil || ready.Status == corev1.ConditionTrue {

@@ -74,6 +74,7 @@ func (h *handler) onDeployment(before, now *fleet.BundleDeployment) {
 			h.RecentDeployments.Seen(now)
 		}
 		h.waker.Wake(namespace, name, delay)
+		h.backpressure.onEvent(namespace)
 	}
 }
 

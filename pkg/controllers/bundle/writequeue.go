@@ -1,7 +1,10 @@
 package bundle
 
 import (
+	"fmt"
+
 	"github.com/rancher/fleet/pkg/controllers/bundle/internal/write"
+	"github.com/rancher/fleet/pkg/internal/rollout/bundleplan"
 	"github.com/rancher/fleet/pkg/internal/runtime/fair"
 )
 
@@ -12,4 +15,16 @@ const maxLargeRollouts = 2 * write.MaxWrites / write.MaxBundleWrites
 // newWriteQueue admits Bundles that have many BundleDeployments to write. It never grows, because maxRounds limits each turn.
 func newWriteQueue(enqueue fair.Enqueue) *fair.Gate {
 	return fair.NewGate(fair.NewPool(maxLargeRollouts, maxLargeRollouts), enqueue)
+}
+
+// admitWrites returns why the changes of a plan have to wait, or an empty string.
+func (h *handler) admitWrites(s *bundleplan.Snapshot, plan bundleplan.Plan) string {
+	bundle := s.History.Bundle
+	if !isUrgent(s, plan) && !h.backpressure.admit(bundle) {
+		return "the API server has yet to send the controller the events of this workspace's earlier writes; check the API server's load"
+	}
+	if len(plan.Changes) >= write.MaxWrites && !h.writes.Enter(keyOf(bundle)) {
+		return fmt.Sprintf("the hub writes %d large rollouts at a time", maxLargeRollouts)
+	}
+	return ""
 }

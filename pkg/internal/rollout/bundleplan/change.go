@@ -31,12 +31,25 @@ type Change struct {
 	WriteDeployment bool
 	// DeleteSecret is set if no version needs Before.Secret any more.
 	DeleteSecret bool
+	// Withdraws is set if the cluster leaves a version that has failed, or was rejected or denied.
+	Withdraws bool
 
 	target *Target
 }
 
 // Creates reports whether the cluster has no BundleDeployment yet.
 func (c Change) Creates() bool { return c.Before.Deployment == nil }
+
+// Suspends reports whether the cluster's agent is told to stop applying new versions.
+func (c Change) Suspends() bool {
+	if c.Creates() || !c.WriteDeployment {
+		return false
+	}
+	before, after := &c.Before.Deployment.Spec, &c.Deployment.Spec
+	pauses := after.Paused && !before.Paused
+	closesWindow := after.OffSchedule && !before.OffSchedule
+	return pauses || closesWindow
+}
 
 // Result is what came of a Change.
 type Result struct {
@@ -147,6 +160,7 @@ func (p *planner) addChange(c *cluster, change Change) bool {
 	case needed && p.Unverified:
 		c.writeProblem = "waiting for the hub to verify the agent bundle"
 	case needed:
+		change.Withdraws = c.outcome == goesBack || c.outcome == unreleased
 		p.plan.Changes = append(p.plan.Changes, change)
 	}
 	return needed
