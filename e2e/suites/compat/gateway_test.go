@@ -13,7 +13,6 @@ import (
 )
 
 func TestReleasedAgentsWorkThroughTheGateway(t *testing.T) {
-	stage.RequireFull(t, "it builds every release and starts a control plane for each")
 	s, err := stage.NewForSuite(lab.New(t))
 	require.NoError(t, err)
 	s.Env = stage.Election(time.Minute, 50*time.Second, time.Second)
@@ -32,6 +31,9 @@ func TestReleasedAgentsWorkThroughTheGateway(t *testing.T) {
 
 	for _, r := range releases {
 		t.Run(r.commit[:7], func(t *testing.T) {
+			if r.commit != latestRelease.commit {
+				stage.RequireFull(t, "it builds the release and starts a control plane for it")
+			}
 			root, program := buildRelease(t, r.commit)
 			plane, err := stage.Attach(lab.New(t))
 			require.NoError(t, err)
@@ -53,7 +55,13 @@ func TestReleasedAgentsWorkThroughTheGateway(t *testing.T) {
 			require.NoError(t, stage.Create(ctx, s.Hub, stage.Bundles, "Bundle", edge.workspace, bundle))
 			_, err = s.AwaitCluster(ctx, edge.workspace, edge.name, "ready", func(c *fleet.Cluster) bool { return c.Status.Summary.Ready == 1 })
 			require.NoError(t, err)
+			require.NotContains(t, gateway.Tail(100), "Refused")
+
+			// The agent learns of the deletion only by listing through a gateway that knows no token yet.
+			require.NoError(t, gateway.Kill())
 			require.NoError(t, s.Hub.Dynamic.Resource(stage.Bundles).Namespace(edge.workspace).Delete(ctx, bundle.Name, metav1.DeleteOptions{}))
+			gateway, err = s.StartGateway(ctx, "gateway", address, files)
+			require.NoError(t, err)
 			stage.AwaitDeleted(t, plane, stage.ConfigMaps, "default", "web")
 			require.NotContains(t, gateway.Tail(100), "Refused")
 		})

@@ -46,9 +46,13 @@ func (h *handler) forward(w http.ResponseWriter, r *http.Request, out outgoing) 
 			return nil
 		},
 		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) {
-			failure = badGateway(err)
-			if errors.As(err, new(limitError)) {
+			switch {
+			case errors.As(err, new(limitError)):
 				failure = tooManyRequests(err.Error())
+			case errors.Is(err, errOverloaded):
+				failure = busy(out.target, err.Error())
+			default:
+				failure = badGateway(err)
 			}
 		},
 	}
@@ -73,7 +77,7 @@ func (out outgoing) request(server apiServer, in *http.Request) *http.Request {
 		request.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(out.body)), nil }
 		request.Body, request.ContentLength = io.NopCloser(bytes.NewReader(out.body)), int64(len(out.body))
 	}
-	return request.WithContext(in.Context())
+	return request.WithContext(withOutgoing(in.Context(), out))
 }
 
 // copyBufferSize is a quarter of ReverseProxy's default, because every open watch holds a buffer.

@@ -213,9 +213,9 @@ func TestNewTokensDoNotDelayKnownOnes(t *testing.T) {
 		tokens := newKnownTokens(apiServer{})
 		known := tokens.add(agentToken, requestAccount)
 		require.True(t, tokens.tests.TryAcquire(maxTokenTests))
-		_, refused := tokens.quotaOf(t.Context(), importToken, importAccount)
+		_, refused := tokens.quotaOf(t.Context(), importToken, importAccount, target{})
 		assert.Equal(t, http.StatusTooManyRequests, refused.code)
-		q, _ := tokens.quotaOf(t.Context(), agentToken, requestAccount)
+		q, _ := tokens.quotaOf(t.Context(), agentToken, requestAccount, target{})
 		assert.Same(t, known, q)
 	})
 }

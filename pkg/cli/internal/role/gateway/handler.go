@@ -71,7 +71,7 @@ func (h *handler) serve(w http.ResponseWriter, r *http.Request) *refusal {
 	if r.ContentLength > maxBodyBytes {
 		return tooLarge()
 	}
-	quota, refused := h.tokens.quotaOf(r.Context(), token, account)
+	quota, refused := h.tokens.quotaOf(r.Context(), token, account, to)
 	if refused != nil {
 		return refused
 	}

@@ -37,6 +37,8 @@ type quota struct {
 	rate   flowcontrol.PassiveRateLimiter
 	// lastHeartbeat lets the token's watches skip a recheck.
 	lastHeartbeat atomic.Pointer[heartbeat]
+	// reconnecting is set while a list or a watch waits for the API server.
+	reconnecting atomic.Bool
 
 	mu   sync.Mutex
 	used usage

@@ -29,6 +29,15 @@ func tooManyRequests(why string) *refusal {
 	return &refusal{code: http.StatusTooManyRequests, reason: metav1.StatusReasonTooManyRequests, message: why + "; try again later"}
 }
 
+// busy is for load that others have caused. A list gets no 429, after which an agent would ask for smaller pages. It gets no
+// Retry-After either, so that the agent backs off.
+func busy(to target, why string) *refusal {
+	if !to.isList() {
+		return tooManyRequests(why)
+	}
+	return &refusal{code: http.StatusServiceUnavailable, reason: metav1.StatusReasonServiceUnavailable, message: why + "; try again later"}
+}
+
 func tooLarge() *refusal {
 	return &refusal{
 		code: http.StatusRequestEntityTooLarge, reason: metav1.StatusReasonRequestEntityTooLarge,

@@ -78,6 +78,17 @@ func (t target) namespace() string {
 	return namespace
 }
 
+func (t target) isList() bool { return !t.watch && matchesPattern(watchPattern, t.path) }
+
+// startsList is false for a later page, and for the list of one object with which an agent checks its credential or a finished list.
+func (t target) startsList() bool {
+	if !t.isList() {
+		return false
+	}
+	query, _ := url.ParseQuery(t.query) // matchRoute has encoded it
+	return query.Get("continue") == "" && query.Get("limit") != "1"
+}
+
 // matchRoute decides whether the gateway forwards a request of an account.
 func matchRoute(account accountKind, method string, u *url.URL) (target, error) {
 	// No name contains a percent sign, so an encoded character never matches.

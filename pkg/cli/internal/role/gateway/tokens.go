@@ -33,14 +33,14 @@ func newKnownTokens(server apiServer) *knownTokens {
 	return &knownTokens{server: server, tests: semaphore.NewWeighted(maxTokenTests), quotas: lru.New(maxKnownTokens)}
 }
 
-func (k *knownTokens) quotaOf(ctx context.Context, token string, account accountKind) (*quota, *refusal) {
+func (k *knownTokens) quotaOf(ctx context.Context, token string, account accountKind, to target) (*quota, *refusal) {
 	if q := k.lookup(token); q != nil {
 		return q, nil
 	}
 	waiting, cancel := context.WithTimeout(ctx, tokenTestWait)
 	defer cancel()
 	if k.tests.Acquire(waiting, 1) != nil {
-		return nil, tooManyRequests("too many new tokens are being tested")
+		return nil, busy(to, "too many new tokens are being tested")
 	}
 	defer k.tests.Release(1)
 	if q := k.lookup(token); q != nil {
@@ -54,7 +54,7 @@ func (k *knownTokens) quotaOf(ctx context.Context, token string, account account
 	case code == http.StatusUnauthorized:
 		return nil, unauthorized("the API server rejected the token")
 	case code == http.StatusTooManyRequests:
-		return nil, tooManyRequests("the API server is busy")
+		return nil, busy(to, "the API server is busy")
 	default:
 		return nil, badGateway(fmt.Errorf("/version returned HTTP status %d", code))
 	}
