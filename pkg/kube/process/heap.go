@@ -19,6 +19,8 @@ const (
 	minGCPercent, maxGCPercent = 40, 100
 	// containerPercent leaves the rest of a container's memory for the program's code and child processes.
 	containerPercent = 85
+	// ampleLimitFactor times the live heap is enough for a heap that doubles, and for stacks and code.
+	ampleLimitFactor = 3
 )
 
 // LimitHeapGrowth collects garbage earlier as the caches grow, until ctx is done. By default Go lets the heap double, which
@@ -34,7 +36,7 @@ func LimitHeapGrowth(ctx context.Context) {
 			debug.SetMemoryLimit(softMemoryLimit(limit))
 		}
 		metrics.Read(live)
-		if percent := gcPercent(live[0].Value.Uint64()); percent != current && os.Getenv("GOGC") == "" {
+		if percent := gcPercent(live[0].Value.Uint64(), containerLimit); percent != current && os.Getenv("GOGC") == "" {
 			current = percent
 			debug.SetGCPercent(percent)
 		}
@@ -49,6 +51,10 @@ func softMemoryLimit(containerLimit int64) int64 {
 	return containerLimit / 100 * containerPercent
 }
 
-func gcPercent(liveBytes uint64) int {
+// gcPercent keeps Go's default if a container's limit leaves ample room for it, which saves CPU time in a rollout.
+func gcPercent(liveBytes uint64, containerLimit int64) int {
+	if containerLimit > 0 && uint64(containerLimit) >= ampleLimitFactor*liveBytes {
+		return maxGCPercent
+	}
 	return int(min(max(100*heapHeadroom/max(liveBytes, 1), minGCPercent), maxGCPercent))
 }

@@ -9,7 +9,13 @@ import (
 
 func TestLargeHeapsAreCollectedEarlier(t *testing.T) {
 	for megabytes, want := range map[uint64]int{0: 100, 48: 100, 96: 50, 4096: 40} {
-		assert.Equal(t, want, gcPercent(megabytes<<20), "%d MB", megabytes)
+		assert.Equal(t, want, gcPercent(megabytes<<20, 0), "%d MB", megabytes)
+	}
+}
+
+func TestAnAmpleContainerLimitKeepsGosDefault(t *testing.T) {
+	for limitMegabytes, want := range map[int64]int{512: 40, 1024: 40, 1200: 100, 4096: 100} {
+		assert.Equal(t, want, gcPercent(400<<20, limitMegabytes<<20), "a limit of %d MB", limitMegabytes)
 	}
 }
 
