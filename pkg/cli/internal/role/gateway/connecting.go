@@ -40,31 +40,31 @@ func (l connectLimiter) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	defer out.quota.reconnecting.Store(false)
 	if out.watch { // delaying it would outdate the list that it follows
-		response, _, err := l.sendObserved(r)
+		response, _, err := l.sendObserved(r, out.quota)
 		return response, err
 	}
 	if err := l.lists.acquire(r.Context()); err != nil {
 		return nil, err
 	}
-	response, succeededInTime, err := l.sendObserved(r)
+	response, succeededInTime, err := l.sendObserved(r, out.quota)
 	l.lists.release(succeededInTime)
 	return response, err
 }
 
 // sendObserved reports signs of overload. It returns with the response's headers, so the speed of the caller's link has no effect.
-func (l connectLimiter) sendObserved(r *http.Request) (_ *http.Response, succeededInTime bool, _ error) {
-	timer := time.AfterFunc(slowResponse, l.lists.reportOverload)
+func (l connectLimiter) sendObserved(r *http.Request, caller *quota) (_ *http.Response, succeededInTime bool, _ error) {
+	timer := time.AfterFunc(slowResponse, func() { l.lists.reportOverload(caller) })
 	response, err := l.send(r)
 	isInTime := timer.Stop()
 	if err != nil {
 		if callerLeft := r.Context().Err() != nil; !callerLeft {
-			l.lists.reportOverload()
+			l.lists.reportOverload(caller)
 		}
 		return nil, false, err
 	}
 	// A restarted API server answers watches with 429 until it has filled its cache.
 	if response.StatusCode == http.StatusTooManyRequests || response.StatusCode == http.StatusServiceUnavailable {
-		l.lists.reportOverload()
+		l.lists.reportOverload(caller)
 	}
 	return response, isInTime && response.StatusCode == http.StatusOK, nil
 }

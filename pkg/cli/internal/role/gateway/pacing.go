@@ -31,6 +31,9 @@ type listPacer struct {
 	mu            sync.Mutex
 	active, limit int
 	decreasedAt   time.Time
+	// lastReporter identifies the token that had the latest sign of overload.
+	lastReporter *quota
+	lastReportAt time.Time
 	// waiting is in the order of arrival. Closing a channel admits its list.
 	waiting []chan struct{}
 }
@@ -70,10 +73,14 @@ func (p *listPacer) release(succeededInTime bool) {
 	p.admitWaiting()
 }
 
-func (p *listPacer) reportOverload() {
+// reportOverload needs signs from two tokens, because one agent's list may be slow for its own reasons.
+func (p *listPacer) reportOverload(reporter *quota) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if time.Since(p.decreasedAt) < decreaseInterval {
+	isConfirmed := reporter != p.lastReporter && time.Since(p.lastReportAt) < recoveryTime
+	p.lastReporter = reporter
+	p.lastReportAt = time.Now()
+	if !isConfirmed || time.Since(p.decreasedAt) < decreaseInterval {
 		return
 	}
 	if !p.isPacing() {

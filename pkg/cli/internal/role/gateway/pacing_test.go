@@ -22,6 +22,8 @@ const (
 	reconnectingAgents = 40
 )
 
+var twoAgents = []string{agentToken, tokenOf(hub.Agents, "request-b")}
+
 // slowAPIServer has open connections, and delays its responses.
 type slowAPIServer struct {
 	*fakeAPIServer
@@ -47,7 +49,9 @@ func withPacedGateway(t *testing.T, test func(*testing.T, pacedFixture)) {
 	withGateway(t, func(t *testing.T, f *fixture) {
 		server := &slowAPIServer{fakeAPIServer: f.api}
 		f.gateway.server.transport = limitConnecting(server)
-		require.Equal(t, http.StatusOK, f.status(listURL, agentToken))
+		for _, token := range twoAgents {
+			require.Equal(t, http.StatusOK, f.status(listURL, token))
+		}
 		test(t, pacedFixture{fixture: f, server: server})
 	})
 }
@@ -86,14 +90,20 @@ func (f pacedFixture) delays(uri string) bool {
 	return took > delay
 }
 
-func (f pacedFixture) failOnce(uri string, code int, err error) {
+func (f pacedFixture) sendFromTwo(uri string) {
+	for _, token := range twoAgents {
+		f.head(uri, token)
+	}
+}
+
+func (f pacedFixture) fail(uri string, code int, err error) {
 	f.api.answer(code, err)
-	f.head(uri, agentToken)
+	f.sendFromTwo(uri)
 }
 
 func (f pacedFixture) answerSlowly(uri string) {
 	f.server.delay.Store(int64(slowResponse + time.Second))
-	f.head(uri, agentToken)
+	f.sendFromTwo(uri)
 }
 
 func TestListsArePacedOnlyWhileTheAPIServerIsOverloaded(t *testing.T) {
@@ -101,24 +111,31 @@ func TestListsArePacedOnlyWhileTheAPIServerIsOverloaded(t *testing.T) {
 		event func(pacedFixture)
 		paces bool
 	}{
-		"the server is down":       {func(f pacedFixture) { f.failOnce(listURL, 0, net.ErrClosed) }, true},
-		"its cache is not ready":   {func(f pacedFixture) { f.failOnce(watchURL, http.StatusTooManyRequests, nil) }, true},
+		"the server is down":       {func(f pacedFixture) { f.fail(listURL, 0, net.ErrClosed) }, true},
+		"its cache is not ready":   {func(f pacedFixture) { f.fail(watchURL, http.StatusTooManyRequests, nil) }, true},
 		"it answers a list slowly": {func(f pacedFixture) { f.answerSlowly(listURL) }, true},
 		"it has recovered": {func(f pacedFixture) {
 			f.answerSlowly(listURL)
 			time.Sleep(recoveryTime)
 		}, false},
 		"the gateway has restarted": {func(pacedFixture) {}, false},
-		"an agent is revoked":       {func(f pacedFixture) { f.failOnce(listURL, http.StatusForbidden, nil) }, false},
+		"an agent is revoked":       {func(f pacedFixture) { f.fail(listURL, http.StatusForbidden, nil) }, false},
 		"a Content is large":        {func(f pacedFixture) { f.answerSlowly(contentURL) }, false},
 		"a watch stays open":        {func(f pacedFixture) { f.readSlowly(watchURL) }, false},
 		"a site's link is slow":     {func(f pacedFixture) { f.readSlowly(listURL) }, false},
 		"a site's link fails": {func(f pacedFixture) {
 			f.server.delay.Store(int64(time.Second))
-			ctx, cancel := context.WithTimeout(f.t.Context(), time.Second/2)
-			defer cancel()
-			_, err := f.client.RoundTrip(f.request(http.MethodGet, listURL, agentToken, nil).WithContext(ctx))
-			require.Error(f.t, err)
+			for _, token := range twoAgents {
+				ctx, cancel := context.WithTimeout(f.t.Context(), time.Second/2)
+				_, err := f.client.RoundTrip(f.request(http.MethodGet, listURL, token, nil).WithContext(ctx))
+				cancel()
+				require.Error(f.t, err)
+			}
+		}, false},
+		"one agent's list is large": {func(f pacedFixture) {
+			f.server.delay.Store(int64(2 * slowResponse))
+			f.head(listURL, agentToken)
+			f.head(listURL, agentToken)
 		}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -131,11 +148,13 @@ func TestListsArePacedOnlyWhileTheAPIServerIsOverloaded(t *testing.T) {
 	}
 }
 
-// readSlowly leaves a large response unread until the test ends.
+// readSlowly leaves large responses unread until the test ends.
 func (f pacedFixture) readSlowly(uri string) {
 	f.api.body = make([]byte, 6<<20)
-	response := f.send(f.request(http.MethodGet, uri, agentToken, nil))
-	context.AfterFunc(f.t.Context(), func() { _ = response.Body.Close() })
+	for _, token := range twoAgents {
+		response := f.send(f.request(http.MethodGet, uri, token, nil))
+		context.AfterFunc(f.t.Context(), func() { _ = response.Body.Close() })
+	}
 	time.Sleep(5 * slowResponse)
 	f.api.body = nil
 }
@@ -171,6 +190,7 @@ func TestAListThatWaitsTooLongGets503(t *testing.T) {
 
 func TestOneAgentOccupiesOneSlot(t *testing.T) {
 	withPacedGateway(t, func(t *testing.T, f pacedFixture) {
+		f.answerSlowly(listURL)
 		f.server.delay.Store(int64(30 * time.Second))
 		var stalled sync.WaitGroup
 		for range 10 {
