@@ -5,16 +5,20 @@ import (
 	"time"
 )
 
-// expectationTimeout is how long a group's writes count after the last of them, in case a cache never reaches them.
+// expectationTimeout is how long a write counts, in case a cache never reaches it.
 const expectationTimeout = 5 * time.Minute
 
 // expectation has the resource version of a write, and the one that the cache had then.
-type expectation struct{ written, cachedBefore string }
+type expectation struct {
+	written, cachedBefore string
+	expires               time.Time
+}
 
 // isPending is false once an event or a new list has brought the cache up to the write. It is also false if the cache has
 // gone back, because a list after a restore of etcd may never include the write.
-func (e expectation) isPending(cacheVersion string) bool {
-	return isOlder(cacheVersion, e.written) && !isOlder(cacheVersion, e.cachedBefore)
+func (e expectation) isPending(cacheVersion string, now time.Time) bool {
+	hasGoneBack := isOlder(cacheVersion, e.cachedBefore)
+	return isOlder(cacheVersion, e.written) && !hasGoneBack && now.Before(e.expires)
 }
 
 // Expect counts successful writes toward Pending. cacheVersion is the latest resource version of the whole cache.
@@ -25,8 +29,9 @@ func (r *Recent[T]) Expect(group, cacheVersion string, written ...T) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	writes := r.pendingWrites(group, cacheVersion)
+	expires := time.Now().Add(expectationTimeout)
 	for _, obj := range written {
-		*writes = append(*writes, expectation{written: obj.GetResourceVersion(), cachedBefore: cacheVersion})
+		*writes = append(*writes, expectation{written: obj.GetResourceVersion(), cachedBefore: cacheVersion, expires: expires})
 	}
 	r.expectations.Add(group, writes, expectationTimeout)
 }
@@ -46,6 +51,7 @@ func (r *Recent[T]) pendingWrites(group, cacheVersion string) *[]expectation {
 	if !found {
 		return new([]expectation)
 	}
-	*writes = slices.DeleteFunc(*writes, func(e expectation) bool { return !e.isPending(cacheVersion) })
+	now := time.Now()
+	*writes = slices.DeleteFunc(*writes, func(e expectation) bool { return !e.isPending(cacheVersion, now) })
 	return writes
 }

@@ -36,3 +36,14 @@ func TestPendingCountsWritesUntilTheCacheHasReachedThem(t *testing.T) {
 		})
 	}
 }
+
+func TestALaterWriteDoesNotExtendAnEarlierOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		recent := kube.NewRecent[*corev1.Secret]()
+		for _, version := range []string{"2", "3"} {
+			recent.Expect("team", "1", versioned("a", version))
+			time.Sleep(3 * time.Minute)
+		}
+		assert.Equal(t, 1, recent.Pending("team", "1"))
+	})
+}

@@ -4,8 +4,6 @@ import (
 	"slices"
 	"sync"
 
-	"k8s.io/apimachinery/pkg/util/sets"
-
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/controllers/bundle/internal/hub"
 	"github.com/rancher/fleet/pkg/internal/rollout/bundleplan"
@@ -28,8 +26,8 @@ type backpressure struct {
 	cacheVersion func() string
 
 	mu sync.Mutex
-	// waiting has the names of Bundles by workspace.
-	waiting map[string]sets.Set[string]
+	// waiting has the names of Bundles by workspace, in the order of their arrival.
+	waiting map[string][]string
 }
 
 func newBackpressure(h *hub.Hub) *backpressure {
@@ -37,28 +35,34 @@ func newBackpressure(h *hub.Hub) *backpressure {
 	if informer := h.Deployments.Informer(); informer != nil {
 		cacheVersion = informer.GetStore().LastStoreSyncResourceVersion
 	}
-	return &backpressure{hub: h, cacheVersion: cacheVersion, waiting: map[string]sets.Set[string]{}}
+	return &backpressure{hub: h, cacheVersion: cacheVersion, waiting: map[string][]string{}}
 }
 
 // isUrgent reports whether a plan pauses, rolls back or revokes something, or is part of a join. Those never wait for the cache.
 func isUrgent(s *bundleplan.Snapshot, plan bundleplan.Plan) bool {
 	isAgentBundle := shard.IsPinned(s.History.Bundle)
 	rollsBack := s.History.Rollback.To != 0
-	stopsVersion := slices.ContainsFunc(plan.Changes, func(c bundleplan.Change) bool { return c.Withdraws || c.Suspends() })
-	return isAgentBundle || rollsBack || stopsVersion || len(plan.Remove) > 0
+	return isAgentBundle || rollsBack || len(plan.Remove) > 0 || slices.ContainsFunc(plan.Changes, isUrgentChange)
+}
+
+func isUrgentChange(c bundleplan.Change) bool {
+	mayRotateCredential := c.Copies.Due && !c.Creates()
+	return c.Withdraws || c.Suspends() || mayRotateCredential
 }
 
 // admit reports whether a Bundle may start a round of writes. If not, it is requeued when the cache has caught up.
 func (b *backpressure) admit(bundle *fleet.Bundle) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.pending(bundle.Namespace) < maxPendingWrites {
+	b.requeueIfCaughtUp(bundle.Namespace)
+	// A large rollout is reconciled more often than the Bundles that wait, and must not overtake them.
+	waiting := b.waiting[bundle.Namespace]
+	if len(waiting) == 0 && b.pending(bundle.Namespace) < maxPendingWrites {
 		return true
 	}
-	if b.waiting[bundle.Namespace] == nil {
-		b.waiting[bundle.Namespace] = sets.New[string]()
+	if !slices.Contains(waiting, bundle.Name) {
+		b.waiting[bundle.Namespace] = append(waiting, bundle.Name)
 	}
-	b.waiting[bundle.Namespace].Insert(bundle.Name)
 	// A new list causes no event for a write that was undone meanwhile.
 	b.hub.Bundles.EnqueueAfter(bundle.Namespace, bundle.Name, kube.RecentLife)
 	return false
@@ -78,14 +82,18 @@ func (b *backpressure) record(workspace string, results []bundleplan.Result) (is
 	return b.pending(workspace) >= maxPendingWrites
 }
 
-// onEvent requeues the waiting Bundles of a workspace if the cache has caught up.
+// onEvent is called after the cache has got an event of one of the workspace's BundleDeployments.
 func (b *backpressure) onEvent(workspace string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.requeueIfCaughtUp(workspace)
+}
+
+func (b *backpressure) requeueIfCaughtUp(workspace string) {
 	if len(b.waiting[workspace]) == 0 || b.pending(workspace) > resumeAtPendingWrites {
 		return
 	}
-	for name := range b.waiting[workspace] {
+	for _, name := range b.waiting[workspace] {
 		b.hub.Bundles.EnqueueAfter(workspace, name, 0)
 	}
 	delete(b.waiting, workspace)

@@ -66,6 +66,9 @@ func TestRolloutWaitsUntilTheCacheShowsItsWrites(t *testing.T) {
 	w.bundles.ForgetTimers()
 	w.h.onDeployment(nil, ofAnotherBundle)
 	assert.False(t, w.woken())
+	w.setCacheVersion("100")
+	require.Less(t, w.h.backpressure.pending(workspace), maxPendingWrites)
+	assert.False(t, w.h.backpressure.admit(newBundle(func(b *fleet.Bundle) { b.Name = "later" })), "it would overtake a Bundle that waits")
 	w.deployments.Sync()
 	w.setCacheVersion(lastVersion)
 	w.h.onDeployment(nil, ofAnotherBundle)
@@ -138,12 +141,15 @@ func TestAnAutomaticRollbackDoesNotWaitForTheCache(t *testing.T) {
 	l.expect("v1")
 }
 
-func TestRemovalsAndAgentBundlesAreUrgent(t *testing.T) {
+func TestRemovalsRotationsAndAgentBundlesAreUrgent(t *testing.T) {
 	snapshotOf := func(bundle *fleet.Bundle) *bundleplan.Snapshot {
 		return &bundleplan.Snapshot{History: bundleplan.History{Bundle: bundle}}
 	}
 	agentBundle := &fleet.Bundle{ObjectMeta: metav1.ObjectMeta{Name: "fleet-agent-a", OwnerReferences: []metav1.OwnerReference{{Kind: "Cluster"}}}}
 	assert.True(t, isUrgent(snapshotOf(agentBundle), bundleplan.Plan{}))
 	assert.True(t, isUrgent(snapshotOf(newBundle()), bundleplan.Plan{Remove: make([]target.Removal, 1)}))
-	assert.False(t, isUrgent(snapshotOf(newBundle()), bundleplan.Plan{}))
+	copies := bundleplan.Plan{Changes: []bundleplan.Change{{Copies: bundleplan.Copies{Due: true}}}}
+	assert.False(t, isUrgent(snapshotOf(newBundle()), copies), "the first copy for a new cluster")
+	copies.Changes[0].Before.Deployment = &fleet.BundleDeployment{}
+	assert.True(t, isUrgent(snapshotOf(newBundle()), copies))
 }
