@@ -178,7 +178,7 @@ func (p *planner) annotateDecision(c *cluster, bd *fleet.BundleDeployment) {
 		last = decision.Of(before)
 		lost, isLost = restorepause.LostDecision(before)
 	}
-	applied := bd.Status.AppliedDeploymentID
+	applied := decision.AppliedID(bd)
 	if isLost {
 		applied = "" // the hub does not know where that version belongs in its chain
 	}

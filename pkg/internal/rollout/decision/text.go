@@ -107,3 +107,12 @@ func (d *Decision) UnmarshalText(text []byte) error {
 	*d = Parse(string(text))
 	return nil
 }
+
+// AppliedID returns the deployment ID before which Next may shorten the chain. It is empty while the agent reports a lost
+// decision, because the hub's answer is at the start of the chain, and the agent has yet to receive it.
+func AppliedID(bd *fleet.BundleDeployment) string {
+	if bd.Status.LostDecision != "" {
+		return ""
+	}
+	return bd.Status.AppliedDeploymentID
+}

@@ -78,7 +78,7 @@ func (s *Store) Record(bd *fleet.BundleDeployment, cause handoff.Cause, now time
 func (s *Store) RecordDecision(bd *fleet.BundleDeployment, cause handoff.Cause, isUnderReview bool, now time.Time) error {
 	removal := handoff.Removal{UID: bd.UID, Cause: cause, Time: now.Unix()}
 	if bd.Labels[names.AgentBundleLabel] != "true" {
-		removal.Decision = decision.Of(bd).Next("", bd.Status.AppliedDeploymentID, decision.Inputs{}, now)
+		removal.Decision = decision.Of(bd).Next("", decision.AppliedID(bd), decision.Inputs{}, now)
 		removal.Decision.Deployment = ""
 		removal.Decision.Removed = decision.Digest(string(bd.UID))
 		// Without a review, the hub has lost nothing, and the removal is its answer to an agent that waits for one.
