@@ -525,6 +525,22 @@ func TestRolloutModelRegressions(t *testing.T) {
 				{"good commit", "", 87}, {"pause cluster", "prod", 27}, {"rollback to", "", 88}, {"move", "", 31}, {"wait", "", 42},
 			},
 		},
+		"a bundle is renamed before an offline agent has received the hub's answer": {
+			scenario{twoClusters: true, week: true}, []event{
+				{"twenty commits", "canary", 18}, {"agent", "canary", 13}, {"offline", "canary", 98}, {"settle", "", 74}, {"rename", "", 0},
+			},
+		},
+		"a commit arrives before an offline agent has received the hub's answer": {
+			scenario{twoClusters: true, week: true}, []event{
+				{"twenty commits", "canary", 18}, {"agent", "canary", 13}, {"offline", "canary", 98}, {"settle", "", 74}, {"good commit", "", 0},
+			},
+		},
+		"a dependency is rolled back after its history has dropped the synced revision": {
+			scenario{dependent: true, weekAfterRestore: true}, []event{
+				{"end restore", "", 0}, {"good commit", "", 52}, {"apply source", "", 73}, {"twenty commits", "canary", 79},
+				{"pause cluster", "canary2", 52}, {"finish rollout", "", 22}, {"rollback", "", 1},
+			},
+		},
 		"a held cluster has missed the deadline": {
 			scenario{}, []event{
 				{"freeze", "canary", 66}, {"pause bundle", "", 19}, {"offline", "canary", 27}, {"back up", "", 33}, {"good commit", "", 61},

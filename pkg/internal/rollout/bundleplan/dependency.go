@@ -41,7 +41,7 @@ func (s *Snapshot) SyncedRevision(dependency History) int64 {
 	}
 	if rev := revision.Find(s.History.Revisions, s.Candidate.Revision); rev != nil {
 		for _, d := range rev.Spec.Dependencies {
-			if d.Bundle == nameOf(dependency.Bundle) && revision.Find(dependency.Revisions, d.Revision) != nil {
+			if d.Bundle == nameOf(dependency.Bundle) && dependency.hasReached(d.Revision) {
 				return d.Revision
 			}
 		}

@@ -32,6 +32,11 @@ func (h History) Current() int64 {
 	return h.Revisions[0].Spec.Revision
 }
 
+// hasReached reports whether a revision was recorded, even if the history's limit has deleted it since.
+func (h History) hasReached(number int64) bool {
+	return len(h.Revisions) > 0 && number <= h.Revisions[0].Spec.Revision
+}
+
 // Entries returns the revisions with their latest outcomes.
 func (h History) Entries() []fleet.RevisionStatus {
 	return revision.Entries(h.Revisions, h.Bundle.Status.History)
