@@ -304,7 +304,7 @@ func (p *Placement) current() string {
 }
 
 // broken says that what there is does not run, or not well.
-func (p *Placement) broken() bool { return !bdstatus.Available(p.Deployment) }
+func (p *Placement) broken() bool { return !bdstatus.HasHealthyRelease(p.Deployment) }
 
 // counts reports whether the target counts toward the limits.
 func (p *Placement) counts() bool { return !p.Offline && !p.Gated }

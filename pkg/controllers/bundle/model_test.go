@@ -541,6 +541,12 @@ func TestRolloutModelRegressions(t *testing.T) {
 				{"pause cluster", "canary2", 52}, {"finish rollout", "", 22}, {"rollback", "", 1},
 			},
 		},
+		"a cluster that has rejoined with its release counts toward maxUnavailable": {
+			scenario{limited: true, week: true}, []event{
+				{"offline", "prod", 76}, {"rejoin", "prod", 34}, {"twenty commits", "prod2", 62}, {"recreate source", "", 75}, {"heal", "", 35},
+				{"revert", "", 45},
+			},
+		},
 		"a held cluster has missed the deadline": {
 			scenario{}, []event{
 				{"freeze", "canary", 66}, {"pause bundle", "", 19}, {"offline", "canary", 27}, {"back up", "", 33}, {"good commit", "", 61},

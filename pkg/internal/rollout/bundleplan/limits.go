@@ -60,7 +60,9 @@ func (p *planner) restrictToLimits() {
 }
 
 // isAvailable reports whether a new version would replace a healthy release. bd may be nil.
-func isAvailable(bd *fleet.BundleDeployment) bool { return bdstatus.Available(bdstatus.ForRollout(bd)) }
+func isAvailable(bd *fleet.BundleDeployment) bool {
+	return bdstatus.HasHealthyRelease(bdstatus.ForRollout(bd))
+}
 
 // usesRoom reports whether a cluster counts as unavailable after its step. A held one does not, because it may stay held for ever.
 func (c *cluster) usesRoom() bool {

@@ -61,6 +61,15 @@ func Available(bd *fleet.BundleDeployment) bool {
 	return phase == Ready || phase == Drifted
 }
 
+// HasHealthyRelease is Available, and also true for a ready release whose BundleDeployment has only a staged version. A cluster
+// has that after it has rejoined behind a closed gate.
+func HasHealthyRelease(bd *fleet.BundleDeployment) bool {
+	if bd != nil && bd.Spec.DeploymentID == "" && bd.Status.Running != nil {
+		return bd.Status.Ready
+	}
+	return Available(bd)
+}
+
 // Running returns the last version that was applied successfully, or nil if there is none or it is unknown. Older agents
 // report only appliedDeploymentID, which also names a version that failed to install.
 func Running(bd *fleet.BundleDeployment) *fleet.RunningVersion {
