@@ -10,9 +10,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/tools/cache"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
+	fleetv1 "github.com/rancher/fleet/pkg/generated/controllers/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/internal/rollout/bundleplan"
 	"github.com/rancher/fleet/pkg/target"
 )
@@ -152,4 +154,25 @@ func TestRemovalsRotationsAndAgentBundlesAreUrgent(t *testing.T) {
 	assert.False(t, isUrgent(snapshotOf(newBundle()), copies), "the first copy for a new cluster")
 	copies.Changes[0].Before.Deployment = &fleet.BundleDeployment{}
 	assert.True(t, isUrgent(snapshotOf(newBundle()), copies))
+}
+
+type deploymentsWithInformer struct {
+	fleetv1.BundleDeploymentController
+	informer cache.SharedIndexInformer
+}
+
+func (d deploymentsWithInformer) Informer() cache.SharedIndexInformer { return d.informer }
+
+// client-go reports a store's resource version only with a feature gate. Without it, the limit would never apply.
+func TestTheWriteLimitFollowsTheInformersStore(t *testing.T) {
+	w := newWorld(t)
+	w.reachWriteLimit(workspace)
+	informer := cache.NewSharedIndexInformer(&cache.ListWatch{}, &fleet.BundleDeployment{}, 0, nil)
+	w.h.Deployments = deploymentsWithInformer{informer: informer}
+	limit := newBackpressure(w.h.Hub)
+
+	require.NoError(t, informer.GetStore().Replace(nil, firstVersion))
+	assert.False(t, limit.admit(newBundle()))
+	require.NoError(t, informer.GetStore().Replace(nil, lastVersion))
+	assert.True(t, limit.admit(newBundle()))
 }
