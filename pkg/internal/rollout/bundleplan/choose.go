@@ -209,7 +209,7 @@ func (p *planner) chooseOwnSteps() error {
 			step = target.Step{} // isOnlyForcedSync can recognize an ID of upstream Fleet only while nothing else is staged
 		}
 		c.step = step
-		c.needsRoom = step.Promote && isAvailable(c.wanted.Deployment)
+		c.needsRoom = step.Promote && c.replacesHealthyRelease()
 	}
 	batchIsFull := p.plan.Rollout.NewlyCreated > 0 && *limits.MaxNew == 0
 	p.plan.Rollout.More = p.plan.Rollout.More || rollout.More || batchIsFull

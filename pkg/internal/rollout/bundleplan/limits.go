@@ -64,6 +64,15 @@ func isAvailable(bd *fleet.BundleDeployment) bool {
 	return bdstatus.HasHealthyRelease(bdstatus.ForRollout(bd))
 }
 
+// replacesHealthyRelease is false for a cluster that has rejoined, and already runs its wanted version.
+func (c *cluster) replacesHealthyRelease() bool {
+	bd := c.wanted.Deployment
+	if !isAvailable(bd) {
+		return false
+	}
+	return c.hasVersion() || !bdstatus.Runs(bd, c.wanted.DeploymentID)
+}
+
 // usesRoom reports whether a cluster counts as unavailable after its step. A held one does not, because it may stay held for ever.
 func (c *cluster) usesRoom() bool {
 	placement := placementOf(c.wanted)

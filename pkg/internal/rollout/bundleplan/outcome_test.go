@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/intstr"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
@@ -206,6 +207,25 @@ func TestOutcomes(t *testing.T) {
 			_, staysLost := decision.Lost(bd)
 			assert.Equal(t, test.staysLost, staysLost)
 			assert.Empty(t, f.next().Changes, "the plan is settled")
+		})
+	}
+}
+
+func TestRejoinedClusterBehindAGateNeedsRoomOnlyForAnotherVersion(t *testing.T) {
+	for name, test := range map[string]struct{ running, told int64 }{
+		"it runs the admitted revision": {running: 1, told: 1},
+		"it runs another one":           {running: 3, told: 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newOneCluster(t)
+			f.needsApproval()
+			f.history.Bundle.Spec.RolloutStrategy.MaxUnavailable = new(intstr.FromInt32(0))
+			f.isTold(0)
+			f.runs(test.running)
+
+			f.next()
+
+			assert.Equal(t, f.id(test.told), f.place.Deployment.Spec.DeploymentID)
 		})
 	}
 }
