@@ -6,9 +6,11 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/controllers/bundle/internal/hub"
+	"github.com/rancher/fleet/pkg/controllers/bundle/internal/write"
 	"github.com/rancher/fleet/pkg/internal/rollout/bundleplan"
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/shard"
+	"github.com/rancher/fleet/pkg/target"
 )
 
 const (
@@ -50,12 +52,31 @@ func isUrgentChange(c bundleplan.Change) bool {
 	return c.Withdraws || c.Suspends() || mayRotateCredential
 }
 
+// applyUpToLimit writes a plan's changes until the workspace is at its limit, because one plan may update thousands of clusters.
+func (h *handler) applyUpToLimit(s *bundleplan.Snapshot, plan bundleplan.Plan) (round write.Round, isAtLimit bool, err error) {
+	bundle := s.History.Bundle
+	// The options of upstream Fleet's BundleDeployments can be adopted only before the Bundle's status is written.
+	mustFinish := isUrgent(s, plan) || target.IsInherited(bundle)
+	for changes := range slices.Chunk(plan.Changes, maxPendingWrites) {
+		written, err := h.write.Apply(s, changes)
+		if err != nil {
+			return write.Round{}, false, err
+		}
+		round.Add(written)
+		isAtLimit = h.backpressure.record(bundle.Namespace, written.Results)
+		if isAtLimit && !mustFinish {
+			break
+		}
+	}
+	return round, isAtLimit, nil
+}
+
 // admit reports whether a Bundle may start a round of writes. If not, it is requeued when the cache has caught up.
 func (b *backpressure) admit(bundle *fleet.Bundle) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.requeueIfCaughtUp(bundle.Namespace)
-	// A large rollout is reconciled more often than the Bundles that wait, and must not overtake them.
+	// A large rollout is reconciled more often than the Bundles that wait, and must not start before they are requeued.
 	waiting := b.waiting[bundle.Namespace]
 	if len(waiting) == 0 && b.pending(bundle.Namespace) < maxPendingWrites {
 		return true

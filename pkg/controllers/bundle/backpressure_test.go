@@ -14,6 +14,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/controllers/bundle/internal/write"
 	fleetv1 "github.com/rancher/fleet/pkg/generated/controllers/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/internal/rollout/bundleplan"
 	"github.com/rancher/fleet/pkg/target"
@@ -79,6 +80,58 @@ func TestRolloutWaitsUntilTheCacheShowsItsWrites(t *testing.T) {
 	w.mustLook()
 	assert.Equal(t, clusters, w.countDeployments())
 	assert.Nil(t, conditions.GetCondition(w.status().Conditions, fleet.BundleConditionQueued))
+}
+
+func TestALargeUpdateStopsAtTheWriteLimit(t *testing.T) {
+	const clusters = maxPendingWrites + 10
+	const update = `spec: {defaultNamespace: updated}`
+	for name, test := range map[string]struct {
+		edit, cacheVersion string
+		wantAtOnce         int
+	}{
+		"the cache is behind": {update, firstVersion, maxPendingWrites},
+		"the cache keeps up":  {update, lastVersion, clusters},
+		"a pause":             {`spec: {defaultNamespace: updated, paused: true}`, firstVersion, clusters},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newLaggingWorld(t, clusters)
+			w.deployments.Lag = false
+			w.setCacheVersion(lastVersion)
+			w.editBundle(`spec: {rolloutStrategy: {autoPartitionSize: 100%}}`)
+			countUpdated := func() (count int) {
+				for _, bd := range listAll(t, w.deployments) {
+					if bd.Spec.StagedOptions.DefaultNamespace == "updated" {
+						count++
+					}
+				}
+				return count
+			}
+
+			w.setCacheVersion(test.cacheVersion)
+			w.bundles.ForgetTimers()
+			w.editBundle(test.edit)
+			assert.Equal(t, test.wantAtOnce, countUpdated())
+			assert.True(t, test.wantAtOnce == clusters || w.woken(), "the rest must be requeued")
+
+			w.setCacheVersion(lastVersion)
+			w.mustLook()
+			assert.Equal(t, clusters, countUpdated())
+		})
+	}
+}
+
+func TestQueuedFollowsItsCause(t *testing.T) {
+	w := busyWorld(t, write.MaxWrites)
+	w.reconcileAfter(0)
+	w.reconcileAfter(statusPause)
+	require.Contains(t, w.readyMessage(), "large rollouts at a time")
+
+	w.reachWriteLimit(workspace)
+	w.reconcileAfter(statusPause)
+	assert.Contains(t, w.readyMessage(), "large rollouts at a time", "causes that alternate must not add a write each time")
+	w.reconcileAfter(queuedCausePause)
+	assert.Contains(t, w.readyMessage(), "earlier writes")
+	assert.Contains(t, conditions.GetCondition(w.status().Conditions, fleet.BundleConditionQueued).Message, "earlier writes")
 }
 
 func TestFailedWritesDoNotCountTowardTheLimit(t *testing.T) {

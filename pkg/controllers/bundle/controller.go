@@ -117,6 +117,7 @@ type bundleState struct {
 	statusWrittenAt time.Time // spaces out status writes during a rollout
 	unreportedSince time.Time // when the first status of a new Bundle was postponed
 	queuedSince     time.Time // when it began to wait in the write queue
+	queuedBecause   string    // the cause that was last written to the condition Queued
 	staleReads      int       // consecutive reconciles that found the cache stale
 	adoptionFailed  time.Time // when a write to an inherited BundleDeployment first failed
 	ignoredShard    string    // the shard label that an Event was recorded for

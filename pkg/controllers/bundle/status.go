@@ -22,6 +22,9 @@ import (
 // statusPause is the time between two status writes during a rollout. That a Bundle is ready is written immediately.
 const statusPause = 2 * time.Second
 
+// queuedCausePause spaces out the status writes of a Bundle whose reasons for waiting alternate.
+const queuedCausePause = 30 * time.Second
+
 // report writes the Bundle's status if it has changed.
 func (h *handler) report(s *bundleplan.Snapshot, out outcome) error {
 	bundle, report := s.History.Bundle, out.plan.Report(out.created)
@@ -88,15 +91,30 @@ func (h *handler) reportQueued(bundle *fleet.Bundle, changes int, because string
 		return nil
 	}
 	if conditions.IsTrue(bundle.Status.Conditions, fleet.BundleConditionQueued) {
-		return nil
+		if because == before.queuedBecause {
+			return nil
+		}
+		if left := queuedCausePause - now.Sub(before.statusWrittenAt); left > 0 {
+			h.Bundles.EnqueueAfter(bundle.Namespace, bundle.Name, left)
+			return nil
+		}
 	}
 	message := fmt.Sprintf("waiting for its turn to update %d clusters, because %s", changes, because)
-	return h.writeStatus(bundle, func(status *fleet.BundleStatus) {
-		conditions.SetCondition(&status.Conditions, fleet.BundleConditionQueued, metav1.ConditionTrue, fleet.BundleReasonWaitingForOtherRollouts, message, now)
-		if ready := conditions.GetCondition(status.Conditions, fleet.BundleConditionReady); ready == nil || ready.Status == corev1.ConditionTrue {
-			conditions.SetCondition(&status.Conditions, fleet.BundleConditionReady, metav1.ConditionFalse, fleet.BundleReasonWaitingForOtherRollouts, message, now)
-		}
-	})
+	if err := h.writeStatus(bundle, func(status *fleet.BundleStatus) { setQueued(status, message, now) }); err != nil {
+		return err
+	}
+	h.state.Update(keyOf(bundle), func(s *bundleState) { s.queuedBecause = because })
+	return nil
+}
+
+// setQueued also sets Ready, unless that reports another problem.
+func setQueued(status *fleet.BundleStatus, message string, now time.Time) {
+	const reason = fleet.BundleReasonWaitingForOtherRollouts
+	conditions.SetCondition(&status.Conditions, fleet.BundleConditionQueued, metav1.ConditionTrue, reason, message, now)
+	ready := conditions.GetCondition(status.Conditions, fleet.BundleConditionReady)
+	if ready == nil || ready.Status == corev1.ConditionTrue || ready.Reason == reason {
+		conditions.SetCondition(&status.Conditions, fleet.BundleConditionReady, metav1.ConditionFalse, reason, message, now)
+	}
 }
 
 // reportError says why nothing is done for a Bundle. Its clusters keep what they have.
