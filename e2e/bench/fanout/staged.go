@@ -16,6 +16,7 @@ import (
 	"github.com/rancher/fleet/e2e/stage"
 	"github.com/rancher/fleet/pkg/agent/pace"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/registration"
 )
 
 const (
@@ -58,7 +59,7 @@ func MeasureStaged(ctx context.Context, o StagedOptions) (StagedRun, error) {
 			options:          o, run: StagedRun{Clusters: o.Clusters, Bundles: o.Bundles, Registered: o.Register},
 		}
 		defer m.stopAgents()
-		for _, step := range []func(context.Context) error{m.join, m.rollOutAndBack, m.idle, m.addBundles} {
+		for _, step := range []func(context.Context) error{m.join, m.rollOutAndBack, m.awaitJoinGrace, m.idle, m.addBundles} {
 			if err := step(ctx); err != nil {
 				return m.run, err
 			}
@@ -71,6 +72,8 @@ type stagedMeasurement struct {
 	readyMeasurement
 	options StagedOptions
 	run     StagedRun
+	// createdAt is when all Clusters existed.
+	createdAt time.Time
 }
 
 func (m *stagedMeasurement) printf(format string, args ...any) {
@@ -98,6 +101,7 @@ func (m *stagedMeasurement) join(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
+		m.createdAt = time.Now()
 		return each(ctx, len(waves), atOnce, func(ctx context.Context, i int) error {
 			return stage.Create(ctx, m.hub.Hub, clusterGroups, "ClusterGroup", stage.Workspace, &fleet.ClusterGroup{
 				ObjectMeta: metav1.ObjectMeta{Name: waves[i].name},
@@ -213,6 +217,17 @@ func (m *stagedMeasurement) measure(ctx context.Context, name string, n int, run
 	_, phase.CoresOfOthers = after.CoresSince(before)
 	m.printf("%s %s; idle after %.0f s", name, phase, after.At.Sub(before.At).Seconds())
 	return phase, nil
+}
+
+// awaitJoinGrace keeps the one write that sets Registered=False on each declared Cluster out of the idle period.
+func (m *stagedMeasurement) awaitJoinGrace(ctx context.Context) error {
+	if m.options.Register {
+		return nil
+	}
+	if err := pace.Sleep(ctx, clock.RealClock{}, registration.JoinGrace-time.Since(m.createdAt)); err != nil {
+		return err
+	}
+	return m.record.AwaitStillness(ctx, settled)
 }
 
 func (m *stagedMeasurement) idle(ctx context.Context) error {
