@@ -6,11 +6,9 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/controllers/bundle/internal/hub"
-	"github.com/rancher/fleet/pkg/controllers/bundle/internal/write"
 	"github.com/rancher/fleet/pkg/internal/rollout/bundleplan"
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/shard"
-	"github.com/rancher/fleet/pkg/target"
 )
 
 const (
@@ -40,7 +38,7 @@ func newBackpressure(h *hub.Hub) *backpressure {
 	return &backpressure{hub: h, cacheVersion: cacheVersion, waiting: map[string][]string{}}
 }
 
-// isUrgent reports whether a plan pauses, rolls back or revokes something, or is part of a join. Those never wait for the cache.
+// isUrgent reports whether a plan pauses, rolls back, revokes or protects something, or is part of a join. Those never wait for the cache.
 func isUrgent(s *bundleplan.Snapshot, plan bundleplan.Plan) bool {
 	isAgentBundle := shard.IsPinned(s.History.Bundle)
 	rollsBack := s.History.Rollback.To != 0
@@ -49,26 +47,7 @@ func isUrgent(s *bundleplan.Snapshot, plan bundleplan.Plan) bool {
 
 func isUrgentChange(c bundleplan.Change) bool {
 	mayRotateCredential := c.Copies.Due && !c.Creates()
-	return c.Withdraws || c.Suspends() || mayRotateCredential
-}
-
-// applyUpToLimit writes a plan's changes until the workspace is at its limit, because one plan may update thousands of clusters.
-func (h *handler) applyUpToLimit(s *bundleplan.Snapshot, plan bundleplan.Plan) (round write.Round, isAtLimit bool, err error) {
-	bundle := s.History.Bundle
-	// The options of upstream Fleet's BundleDeployments can be adopted only before the Bundle's status is written.
-	mustFinish := isUrgent(s, plan) || target.IsInherited(bundle)
-	for changes := range slices.Chunk(plan.Changes, maxPendingWrites) {
-		written, err := h.write.Apply(s, changes)
-		if err != nil {
-			return write.Round{}, false, err
-		}
-		round.Add(written)
-		isAtLimit = h.backpressure.record(bundle.Namespace, written.Results)
-		if isAtLimit && !mustFinish {
-			break
-		}
-	}
-	return round, isAtLimit, nil
+	return c.Withdraws || c.Suspends() || c.EnablesKeepResources() || mayRotateCredential
 }
 
 // admit reports whether a Bundle may start a round of writes. If not, it is requeued when the cache has caught up.

@@ -82,42 +82,17 @@ func TestRolloutWaitsUntilTheCacheShowsItsWrites(t *testing.T) {
 	assert.Nil(t, conditions.GetCondition(w.status().Conditions, fleet.BundleConditionQueued))
 }
 
-func TestALargeUpdateStopsAtTheWriteLimit(t *testing.T) {
-	const clusters = maxPendingWrites + 10
-	const update = `spec: {defaultNamespace: updated}`
-	for name, test := range map[string]struct {
-		edit, cacheVersion string
-		wantAtOnce         int
-	}{
-		"the cache is behind": {update, firstVersion, maxPendingWrites},
-		"the cache keeps up":  {update, lastVersion, clusters},
-		"a pause":             {`spec: {defaultNamespace: updated, paused: true}`, firstVersion, clusters},
-	} {
-		t.Run(name, func(t *testing.T) {
-			w := newLaggingWorld(t, clusters)
-			w.deployments.Lag = false
-			w.setCacheVersion(lastVersion)
-			w.editBundle(`spec: {rolloutStrategy: {autoPartitionSize: 100%}}`)
-			countUpdated := func() (count int) {
-				for _, bd := range listAll(t, w.deployments) {
-					if bd.Spec.StagedOptions.DefaultNamespace == "updated" {
-						count++
-					}
-				}
-				return count
-			}
+func TestEnablingKeepResourcesDoesNotWaitForTheCache(t *testing.T) {
+	w := newWorld(t)
+	w.addCluster("edge", prod)
+	w.editBundle(`spec: {}`)
+	w.reachWriteLimit(workspace)
 
-			w.setCacheVersion(test.cacheVersion)
-			w.bundles.ForgetTimers()
-			w.editBundle(test.edit)
-			assert.Equal(t, test.wantAtOnce, countUpdated())
-			assert.True(t, test.wantAtOnce == clusters || w.woken(), "the rest must be requeued")
+	w.editBundle(`spec: {keepResources: true}`)
+	assert.True(t, w.deployment("edge").Spec.Options.KeepResources)
 
-			w.setCacheVersion(lastVersion)
-			w.mustLook()
-			assert.Equal(t, clusters, countUpdated())
-		})
-	}
+	w.editBundle(`spec: {defaultNamespace: other}`)
+	assert.NotEqual(t, "other", w.deployment("edge").Spec.StagedOptions.DefaultNamespace, "a later change waits")
 }
 
 func TestQueuedFollowsItsCause(t *testing.T) {

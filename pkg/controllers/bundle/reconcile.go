@@ -143,16 +143,14 @@ func (h *handler) runRounds(s *bundleplan.Snapshot, out *outcome) (err error) {
 		if out.queuedBecause = h.admitWrites(s, out.plan); out.queuedBecause != "" {
 			return nil
 		}
-		written, isAtLimit, err := h.applyUpToLimit(s, out.plan)
+		written, err := h.write.Apply(s, changes)
 		if err != nil {
 			return err
 		}
 		s.Update(written.Results)
+		isAtLimit := h.backpressure.record(bundle.Namespace, written.Results)
 		out.created, out.retry = out.created+written.Created, errors.Join(out.retry, written.Retry)
-		hasUnwrittenChanges := len(written.Results) < len(changes)
-		hasNextBatch := out.plan.Rollout.More && written.Created > 0
-		out.more = hasUnwrittenChanges || hasNextBatch
-		out.stale = written.Stale
+		out.more, out.stale = out.plan.Rollout.More && written.Created > 0, written.Stale
 		if h.PausedSince(s.Pauses) {
 			out.stale, out.retry = true, errors.Join(out.retry, h.stopUnlessRolledBack(bundle))
 			s.ReadPauses(h.Namespace)

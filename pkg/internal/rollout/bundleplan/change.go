@@ -51,6 +51,14 @@ func (c Change) Suspends() bool {
 	return pauses || closesWindow
 }
 
+// EnablesKeepResources reports whether the cluster's release is protected from a deletion, which may follow immediately.
+func (c Change) EnablesKeepResources() bool {
+	if c.Creates() || !c.WriteDeployment {
+		return false
+	}
+	return c.Deployment.Spec.Options.KeepResources && !c.Before.Deployment.Spec.Options.KeepResources
+}
+
 // Result is what came of a Change.
 type Result struct {
 	Change Change

@@ -38,14 +38,6 @@ type Round struct {
 	Retry error
 }
 
-// Add includes what came of further changes of the same plan.
-func (r *Round) Add(other Round) {
-	r.Results = append(r.Results, other.Results...)
-	r.Created += other.Created
-	r.Stale = r.Stale || other.Stale
-	r.Retry = errors.Join(r.Retry, other.Retry)
-}
-
 // Apply writes the changes concurrently. A failure for one cluster delays no other. It stops when a workspace is paused.
 func (w *Writer) Apply(s *bundleplan.Snapshot, changes []bundleplan.Change) (Round, error) {
 	dismantled, err := w.dismantledWorkspaces(s.Candidate.Bundle, changes)
