@@ -164,8 +164,8 @@ func (b bundle) sawDeletion() bool {
 	return b.record.Wanted.UID != "" && b.session.deleted.get(b.name) == b.record.Wanted.UID
 }
 
-// observeCause reads why the BundleDeployment is missing. An entry with its UID proves that this hub deleted it. Without one, the
-// decision also depends on the origin.
+// observeCause reads why the BundleDeployment is missing. A deletion event and an entry with its UID prove that this hub deleted
+// it. Otherwise the decision also depends on the origin.
 func observeCause(ctx context.Context, o *observation, maxAge time.Duration) (err error) {
 	var removal handoff.Removal
 	if o.cause = o.record.Removal.Cause; o.cause == "" {
@@ -173,7 +173,9 @@ func observeCause(ctx context.Context, o *observation, maxAge time.Duration) (er
 			return err
 		}
 	}
-	if removal.UID == "" || removal.UID != o.record.Wanted.UID {
+	hasEntry := removal.UID != "" && removal.UID == o.record.Wanted.UID
+	mayBeRestored := !o.watched && o.record.Wanted.Origin != ""
+	if !hasEntry || mayBeRestored {
 		if o.origin, err = o.session.origin(ctx, maxAge); err != nil {
 			return fmt.Errorf("keeping the resources of %s: %w", o.name, err)
 		}
@@ -184,6 +186,8 @@ func observeCause(ctx context.Context, o *observation, maxAge time.Duration) (er
 		o.outdated = true
 	case cause == handoff.Orphaned:
 		o.cause = cause
+	case differ(o.record.Wanted.Origin, o.origin):
+		// The entry comes from another hub's backup. That hub may have added the bundle again afterwards.
 	default:
 		o.cause, o.record.Wanted.Decision = cause, removal.Decision
 	}
