@@ -230,6 +230,17 @@ func TestRolloutModelRegressions(t *testing.T) {
 		"a saved GitRepo is deleted and applied again": {
 			scenario{week: true}, []event{{"export", "", 0}, {"recreate source", "", 0}, {"good commit", "", 0}},
 		},
+		"a revert waits at the gate for a cluster that has missed twenty commits": {
+			scenario{week: true},
+			[]event{{"export", "", 65}, {"switch branch", "", 1}, {"twenty commits", "prod2", 46}, {"heal", "", 63}, {"apply source", "", 91}},
+		},
+		"a removal is restored on another hub while its cluster is offline": {
+			scenario{twoClusters: true},
+			[]event{
+				{"offline", "canary", 69}, {"rename", "", 42}, {"wait", "", 72}, {"back up", "", 7}, {"restore workspace", "", 57},
+				{"move", "", 62}, {"resume", "", 48}, {"undo", "", 36}, {"restore objects", "", 18}, {"rotate key", "", 75},
+			},
+		},
 		"a saved GitRepo returns to its branch": {
 			scenario{week: true}, []event{{"export", "", 0}, {"switch branch", "", 0}, {"finish rollout", "", 0}, {"apply source", "", 0}, {"good commit", "", 0}},
 		},

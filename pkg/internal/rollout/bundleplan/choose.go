@@ -247,9 +247,15 @@ func keepRelease(version *Version, t *Target) choice {
 func (p *planner) placements() []target.Placement {
 	list := make([]target.Placement, 0, len(p.clusters))
 	for i := range p.clusters {
-		if t := p.clusters[i].candidate; p.takesPart(t) {
-			list = append(list, placementOf(t))
+		t := p.clusters[i].candidate
+		if !p.takesPart(t) {
+			continue
 		}
+		placement := placementOf(t)
+		if p.hasOnlyMissedDecisions(t.Deployment) {
+			placement.Deployment = t.Deployment // it is not held, so the gates apply as after a short outage
+		}
+		list = append(list, placement)
 	}
 	return list
 }

@@ -157,6 +157,16 @@ func (c *cluster) needsAnswer() bool {
 	return isLost
 }
 
+// hasOnlyMissedDecisions reports whether the agent waits for an answer only because it was offline for more versions than the chain
+// names. It then applies the version that was released to it. bd may be nil.
+func (p *planner) hasOnlyMissedDecisions(bd *fleet.BundleDeployment) bool {
+	if bd == nil || bd.Spec.DeploymentID == "" {
+		return false
+	}
+	lost, isLost := decision.Lost(bd)
+	return isLost && decision.Of(bd).HasDropped(lost) && !p.Restore.Reviews(bd)
+}
+
 // annotateReview sets or removes the proposal, and marks a review that has ended. It reports whether that changed bd.
 func (p *planner) annotateReview(c *cluster, bd *fleet.BundleDeployment, proposal string) (changed bool) {
 	changed = bd.Annotations[decision.ProposalAnnotation] != proposal
