@@ -24,7 +24,7 @@ type removalObservation struct {
 	// cause is set if the hub has recorded the deletion, and watched if its watch has delivered it.
 	cause   handoff.Cause
 	watched bool
-	// outdated is set if the deletion was decided by a restored hub.
+	// outdated is set if the deletion was decided by a restored hub, or comes from its backup.
 	outdated bool
 	// releases is empty if the record suffices, which byRecord reports.
 	releases []helmdeployer.Deployed
@@ -187,7 +187,8 @@ func observeCause(ctx context.Context, o *observation, maxAge time.Duration) (er
 	case cause == handoff.Orphaned:
 		o.cause = cause
 	case differ(o.record.Wanted.Origin, o.origin):
-		// The entry comes from another hub's backup. That hub may have added the bundle again afterwards.
+		// The entry was restored into a new namespace, and the bundle may have been added again after that backup.
+		o.outdated = true
 	default:
 		o.cause, o.record.Wanted.Decision = cause, removal.Decision
 	}
