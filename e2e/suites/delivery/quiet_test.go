@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/rancher/fleet/e2e/count"
 	"github.com/rancher/fleet/e2e/stage"
@@ -16,6 +18,7 @@ import (
 // a heartbeat starts no other work.
 func TestNothingIsWrittenWhileNothingChanges(t *testing.T) {
 	f := sharedFixture(t)
+	f.postponeHubProgressDeadlines(t)
 	const name = "quiet"
 	f.create(t, newBundle(name, toBoth(), configMap("cm", "a"),
 		file("app.yaml", "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: app}\nspec:\n  selector: {matchLabels: {app: app}}\n"+
@@ -49,6 +52,20 @@ func TestNothingIsWrittenWhileNothingChanges(t *testing.T) {
 	}
 	require.Zero(t, all.Total(), "written while nothing changed:\n%s", all)
 	require.NotZero(t, leases, "no Lease was renewed, so this shows nothing")
+}
+
+// postponeHubProgressDeadlines keeps Kubernetes from writing the status of the chart's Deployments ten minutes after their
+// creation. They never get ready Pods, because the hub runs as processes.
+func (f *fixture) postponeHubProgressDeadlines(t *testing.T) {
+	t.Helper()
+	deployments := f.Hub.Kube.AppsV1().Deployments(stage.SystemNamespace)
+	list, err := deployments.List(t.Context(), metav1.ListOptions{})
+	require.NoError(t, err)
+	patch := []byte(`{"spec":{"progressDeadlineSeconds":86400}}`)
+	for _, deployment := range list.Items {
+		_, err := deployments.Patch(t.Context(), deployment.Name, types.MergePatchType, patch, metav1.PatchOptions{})
+		require.NoError(t, err)
+	}
 }
 
 // The agent's own bundle is adopted and Ready, and that has restarted no agent.
