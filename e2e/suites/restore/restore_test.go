@@ -40,6 +40,7 @@ func TestClustersSurviveTheirHub(t *testing.T) {
 		require.True(t, t.Run(name, run))
 		require.Equal(t, before, f.workloads(t), name)
 	}
+	step("Cluster recreated", f.recreateCluster)
 	step("new URL and CA", f.changeAddress)
 	step("hub destroyed and restored", f.restoreDestroyedHub)
 	step("restored from an etcd snapshot", f.restoreSnapshot)
@@ -47,7 +48,7 @@ func TestClustersSurviveTheirHub(t *testing.T) {
 	step("restored in place with Velero", f.restoreWithVelero)
 	step("one Bundle restored during a pause", f.restorePartly)
 	step("restored during rollouts", f.restoreDuringRollouts)
-	step("Cluster recreated", f.recreateCluster)
+	step("Cluster recreated just after a resume", f.recreateClusterAfterResume)
 	step("restored into the same cluster", f.restoreIntoSameCluster)
 	step("restored without status beside a live hub", f.restoreBesideLiveHub)
 	step("only workspaces restored", f.restoreWorkspaces)
@@ -125,19 +126,34 @@ func (f *fixture) restoreDestroyedHub(t *testing.T) {
 }
 
 func (f *fixture) recreateCluster(t *testing.T) {
+	f.recreateClusterBehindGate(t, "kept")
+	f.fleet(t, "bundle", "approve", "kept")
+	stage.AwaitValue(t, f.edges[joined], "default", "kept", "2")
+}
+
+// For ten minutes after a resume, the hub cannot tell a recreated Cluster from one that the backup tool has restored late.
+func (f *fixture) recreateClusterAfterResume(t *testing.T) {
+	f.recreateClusterBehindGate(t, "reviewed")
+	f.fleet(t, "bundle", "approve", "reviewed")
+	f.awaitBundle(t, "reviewed", fleet.BundleDeploymentReasonHeldAfterRestore)
+	stage.AwaitValue(t, f.edges[joined], "default", "reviewed", "1")
+	f.fleet(t, "bundle", "confirm", "reviewed")
+	stage.AwaitValue(t, f.edges[joined], "default", "reviewed", "2")
+}
+
+// recreateClusterBehindGate recreates the token-joined Cluster while version 2 of a new bundle waits for its approval.
+func (f *fixture) recreateClusterBehindGate(t *testing.T, bundle string) {
 	stage.RequireFull(t, "it waits for a namespace to be deleted")
-	f.deployGated(t, "kept")
+	f.deployGated(t, bundle)
 	saved, err := f.hub.Hub.Dynamic.Resource(stage.Clusters).Namespace(stage.Workspace).Get(t.Context(), joined, metav1.GetOptions{})
 	require.NoError(t, err)
 	f.deleteCluster(t, joined)
 	backup{stage.Clusters: {*saved}}.restore(t, f.hub.Hub, false)
-	f.deliver(t, "after-recreate", joined)
+	f.deliver(t, "after-"+bundle, joined)
 
 	// A release whose Bundle waits for an approval is not a leftover.
-	assert.NotContains(t, f.fleet(t, "cluster", "prune", joined, "--yes", "--timeout", timeout.String()), "kept")
-	stage.AwaitValue(t, f.edges[joined], "default", "kept", "1")
-	f.fleet(t, "bundle", "approve", "kept")
-	stage.AwaitValue(t, f.edges[joined], "default", "kept", "2")
+	assert.NotContains(t, f.fleet(t, "cluster", "prune", joined, "--yes", "--timeout", timeout.String()), bundle)
+	stage.AwaitValue(t, f.edges[joined], "default", bundle, "1")
 }
 
 // deleteCluster waits until the hub has deleted the cluster namespace too.
