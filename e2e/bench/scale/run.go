@@ -184,6 +184,8 @@ func (m *measurement) counted(run func(context.Context, *Phase) error) func(cont
 			return err
 		}
 		reading, readingTime := before.Minus(1, first), began.Sub(firstAt)
+		// The requests between two readings come from other clients, and can outnumber those of a short phase.
+		reading.Requests = 0
 		phase.Work = &Work{Counters: after.Minus(1, before).Minus(1, reading), Seconds: (time.Since(began) - readingTime).Seconds()}
 		return nil
 	}
