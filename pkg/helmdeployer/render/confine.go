@@ -203,8 +203,9 @@ func (k *kustomization) namesOwnFile(folder, value string) bool {
 	return k.has(path.Join(folder, value)) || k.has(path.Join(folder, name))
 }
 
-// httpScheme matches the only addresses that kustomize follows in place of a file.
-var httpScheme = lazyregexp.New(`(?i)^\s*https?:`)
+// httpScheme matches the only addresses that kustomize follows in place of a file. After white space, only one that can have
+// a host counts.
+var httpScheme = lazyregexp.New(`(?i)^(https?:|\s+https?://)`)
 
 // texts are the texts of a list.
 func texts(value any) []string {
