@@ -20,6 +20,7 @@ import (
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/internal/rollout/revision"
+	"github.com/rancher/fleet/pkg/internal/status/bdstatus"
 	"github.com/rancher/fleet/pkg/policy"
 	"github.com/rancher/fleet/pkg/summary"
 	"github.com/rancher/fleet/pkg/target"
@@ -187,6 +188,18 @@ func stepName(step target.Step) string {
 		return "stage"
 	}
 	return "-"
+}
+
+func TestWorkspacePauseDoesNotHideAnUnreadyEarlierVersion(t *testing.T) {
+	for isReady, want := range map[bool]bdstatus.Reason{true: bdstatus.Paused, false: bdstatus.EarlierVersionNotReady} {
+		s := snapshotWith(t, CauseWorkspacePause)
+		s.Places[edge].Deployment.Status.Ready = isReady
+		plan, _ := planAndForecast(t, s)
+		entry := plan.Report(0).status.Summary.NonReadyResources[0]
+		assert.Equal(t, fleet.WaitApplied, entry.State)
+		assert.Equal(t, string(want), entry.Reason)
+		assert.Contains(t, entry.Message, "the workspace is paused")
+	}
 }
 
 func TestDenialInAPausedWorkspace(t *testing.T) {

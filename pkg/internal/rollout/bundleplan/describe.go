@@ -117,6 +117,9 @@ func (p *planner) summaryEntry(c *cluster) (summary.Entry, Cause) {
 	}
 	late := entry.State == fleet.WaitApplied
 	switch w := p.statusWait(c, t, entry.State); {
+	case w.cause == CauseWorkspacePause && entry.Reason == string(bdstatus.EarlierVersionNotReady):
+		entry.Message = joinMessages(entry.Message, w.message) // the pause may be keeping the fix from a workload that is down
+		return entry, w.cause
 	case w.applies():
 		entry.Reason = cmp.Or(string(summaryReason(w.cause, t)), entry.Reason)
 		entry.Message = w.message
