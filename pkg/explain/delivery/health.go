@@ -40,6 +40,9 @@ func (l Look) addHealth(e *Explanation) {
 	if !isStateOfClusters || isOutdated || e.Health.State == e.State {
 		e.Health.State = ""
 	}
+	if stage := RowOf(stored).Rollout; stage != "" && isStateOfClusters && !e.Behind {
+		e.Health.State = stage // as in the lists
+	}
 	neverConnected := map[string]int{}
 	for _, c := range e.Clusters {
 		if c.NeverConnected {

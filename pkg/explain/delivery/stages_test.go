@@ -50,6 +50,24 @@ func TestExplainStages(t *testing.T) {
 	assert.Equal(t, "a new version, or `fleet bundle rollback ws/app --undo`", e.Rollout.WaitsFor)
 }
 
+func TestExplainShowsTheRolloutStateOfTheLists(t *testing.T) {
+	for _, reason := range []string{fleet.BundleReasonWaitingForApproval, fleet.BundleReasonSoaking, fleet.BundleReasonRolloutFailed} {
+		for _, statusOnly := range []bool{false, true} {
+			facts := world(t, bundle("cm.yaml=1"), cluster("a", prod))
+			facts.StatusOnly = statusOnly
+			facts.Bundle = bundle("cm.yaml=2")
+			facts.Bundle.Status.Summary = fleet.BundleSummary{DesiredReady: 1, WaitApplied: 1}
+			conditions.SetCondition(&facts.Bundle.Status.Conditions, fleet.BundleConditionReady, metav1.ConditionFalse, reason, "", time.Time{})
+			e := At(facts).Explain()
+			assert.Equal(t, reason, e.Health.State)
+			assert.Equal(t, string(fleet.WaitApplied), e.State, "JSON keeps the API's state")
+
+			facts.Bundle.Generation++
+			assert.Empty(t, At(facts).Explain().Health.State, "the reason is that of an earlier generation")
+		}
+	}
+}
+
 func TestExplainCountsAClusterInTheFirstPartitionThatSelectsIt(t *testing.T) {
 	facts := world(t, bundle("cm.yaml=1"), cluster("canary", prod), cluster("prod", prod))
 	facts.Bundle.Spec.RolloutStrategy = &fleet.RolloutStrategy{Partitions: []fleet.Partition{
