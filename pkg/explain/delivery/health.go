@@ -40,7 +40,9 @@ func (l Look) addHealth(e *Explanation) {
 	if !isStateOfClusters || isOutdated || e.Health.State == e.State {
 		e.Health.State = ""
 	}
-	if stage := RowOf(stored).Rollout; stage != "" && isStateOfClusters && !e.Behind {
+	stage := RowOf(stored).Rollout
+	hidesFailure := stage != fleet.BundleReasonRolloutFailed && slices.ContainsFunc(counts.NonReadyResources, bdstatus.IsUnhealthy)
+	if stage != "" && isStateOfClusters && !e.Behind && !hidesFailure {
 		e.Health.State = stage // as in the lists
 	}
 	neverConnected := map[string]int{}

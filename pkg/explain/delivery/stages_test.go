@@ -68,6 +68,20 @@ func TestExplainShowsTheRolloutStateOfTheLists(t *testing.T) {
 	}
 }
 
+func TestExplainShowsACrashBeforeAWait(t *testing.T) {
+	for reason, want := range map[string]string{
+		fleet.BundleReasonWaitingForApproval: string(fleet.NotReady),
+		fleet.BundleReasonSoaking:            string(fleet.NotReady),
+		fleet.BundleReasonRolloutFailed:      fleet.BundleReasonRolloutFailed,
+	} {
+		facts := world(t, bundle("cm.yaml=1"), cluster("a", prod))
+		facts.Deployments[0].Status.Ready = false
+		facts.Bundle = bundle("cm.yaml=2")
+		conditions.SetCondition(&facts.Bundle.Status.Conditions, fleet.BundleConditionReady, metav1.ConditionFalse, reason, "", time.Time{})
+		assert.Equal(t, want, At(facts).Explain().Health.State, reason)
+	}
+}
+
 func TestExplainCountsAClusterInTheFirstPartitionThatSelectsIt(t *testing.T) {
 	facts := world(t, bundle("cm.yaml=1"), cluster("canary", prod), cluster("prod", prod))
 	facts.Bundle.Spec.RolloutStrategy = &fleet.RolloutStrategy{Partitions: []fleet.Partition{

@@ -16,7 +16,7 @@ const StateNeverConnected = "NeverConnected"
 // Health is what views show for a bundle or its source. The API's states rank a wait above a crash, and count the declared
 // clusters that have never connected.
 type Health struct {
-	// State is the most urgent state on the clusters that have joined. It is empty if the API's state applies.
+	// State is the most urgent state on the clusters that have joined, or that of the rollout. It is empty if the API's state applies.
 	State string `json:"state,omitempty"`
 	// Failing is set if a cluster needs a fix, as opposed to waiting or starting.
 	Failing bool `json:"failing,omitempty"`
