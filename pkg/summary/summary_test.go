@@ -16,6 +16,25 @@ import (
 	"github.com/rancher/fleet/pkg/internal/status/bdstatus"
 )
 
+func TestErrorOfAReplacedVersionMentionsTheNextOne(t *testing.T) {
+	const failure = "no such kind"
+	for name, test := range map[string]struct{ staged, want, message string }{
+		"the wanted version has failed":       {staged: "v1", want: "v1", message: failure},
+		"no version is wanted":                {staged: "v1", message: failure},
+		"the fix is staged":                   {staged: "v2", want: "v2", message: failure + nextVersionWaits},
+		"the fix waits in a paused workspace": {staged: "v1", want: "v2", message: failure + nextVersionWaits},
+		"the fix waits for a paused cluster":  {staged: "v2", want: "v1", message: failure + nextVersionWaits},
+	} {
+		bd := &fleet.BundleDeployment{Spec: fleet.BundleDeploymentSpec{DeploymentID: "v1", StagedDeploymentID: test.staged}}
+		bd.Status.Attempt = &fleet.DeploymentAttempt{DeploymentID: "v1"}
+		conditions.SetCondition(&bd.Status.Conditions, fleet.BundleDeploymentConditionDeployed, "False", "", failure, time.Now())
+		entry := EntryOf("edge", bd, test.want)
+		assert.Equal(t, test.message, entry.Message, name)
+		assert.Equal(t, fleet.ErrApplied, entry.State, name)
+		assert.Equal(t, string(bdstatus.ApplyError), entry.Reason, name)
+	}
+}
+
 func TestAddCountsEachOnce(t *testing.T) {
 	var s fleet.BundleSummary
 	for _, state := range []fleet.BundleState{fleet.Ready, fleet.Ready, fleet.Pending, fleet.ErrApplied, fleet.WaitApplied, fleet.Modified, fleet.OutOfSync, fleet.NotReady} {
