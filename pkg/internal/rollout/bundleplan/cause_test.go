@@ -202,6 +202,18 @@ func TestWorkspacePauseDoesNotHideAnUnreadyEarlierVersion(t *testing.T) {
 	}
 }
 
+func TestWaitKeepsTheMessageOfAnUnreadyEarlierVersion(t *testing.T) {
+	for _, cause := range []Cause{CauseBlocked, CauseDenied, CauseMissingGroup, CauseOldAgent, CauseDependency} {
+		messageIf := func(isReady bool) string {
+			s := snapshotWith(t, cause)
+			s.Places[edge].Deployment.Status.Ready = isReady
+			plan, _ := planAndForecast(t, s)
+			return plan.Report(0).status.Summary.NonReadyResources[0].Message
+		}
+		assert.Equal(t, messageIf(true)+"; "+bdstatus.UnreadyCause(nil)+", on an earlier version", messageIf(false), cause)
+	}
+}
+
 func TestDenialInAPausedWorkspace(t *testing.T) {
 	s := snapshotWith(t, CauseDenied, CauseWorkspacePause)
 	plan, forecast := planAndForecast(t, s)

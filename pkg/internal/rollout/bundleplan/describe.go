@@ -116,17 +116,18 @@ func (p *planner) summaryEntry(c *cluster) (summary.Entry, Cause) {
 		return entry, ""
 	}
 	late := entry.State == fleet.WaitApplied
+	problem := problemOf(entry)
 	switch w := p.statusWait(c, t, entry.State); {
 	case w.cause == CauseWorkspacePause && entry.Reason == string(bdstatus.EarlierVersionNotReady):
 		entry.Message = joinMessages(entry.Message, w.message) // the pause may be keeping the fix from a workload that is down
 		return entry, w.cause
 	case w.applies():
 		entry.Reason = cmp.Or(string(summaryReason(w.cause, t)), entry.Reason)
-		entry.Message = w.message
+		entry.Message = joinMessages(w.message, problem)
 		return entry, w.cause
 	case late && target.OffSchedule(t.Cluster):
 		entry.Reason = string(bdstatus.Schedule)
-		entry.Message = "waiting for the cluster's next Schedule window"
+		entry.Message = joinMessages("waiting for the cluster's next Schedule window", problem)
 	case hasProposal(t.Deployment):
 		return entry, CauseHeld
 	case entry.Message != "": // what the agent reports
@@ -137,6 +138,15 @@ func (p *planner) summaryEntry(c *cluster) (summary.Entry, Cause) {
 		entry.Message = p.plan.Rollout.Place[t.Key()].Wait
 	}
 	return entry, ""
+}
+
+// problemOf returns the message of an entry that has failed or is not ready, which a wait must not hide.
+func problemOf(entry summary.Entry) string {
+	reason := bdstatus.Reason(entry.Reason)
+	if reason.IsFailure() || reason == bdstatus.EarlierVersionNotReady || entry.State == fleet.NotReady {
+		return entry.Message
+	}
+	return ""
 }
 
 // hasProposal reports whether the hub asks a user to confirm a BundleDeployment, which may be nil.
