@@ -98,20 +98,26 @@ func clusterBundles(s overview.Snapshot, cluster *fleet.Cluster) (rows []cluster
 	return rows
 }
 
-// withUnreleasedVersion adds what only the Bundle's status knows: a version that waits for a stage is not in the BundleDeployment.
+// withUnreleasedVersion adds what only the Bundle's status knows: a version that waits or is denied is not in the BundleDeployment.
 func withUnreleasedVersion(d, reported overview.Deployment) overview.Deployment {
-	isBehindUnnoticed := d.State == fleet.Ready && !d.Behind && reported.Behind
-	if !isBehindUnnoticed || d.Running == nil {
-		return d
-	}
-	// A status that names another running version is older than the BundleDeployment.
-	if reported.Running.Commit != d.Running.Commit || reported.Detail.RunningRevision != d.Detail.RunningRevision {
+	looksCurrent := d.State == fleet.Ready && !d.Behind && d.Running != nil
+	isReportedBehind := reported.Behind || reported.State == fleet.WaitApplied // a denied version has no revision
+	if !looksCurrent || !isReportedBehind || !isStatusCurrent(d, reported) {
 		return d
 	}
 	d.State = reported.State
 	d.Message = reported.Message
 	d.Behind = true
 	return d
+}
+
+// isStatusCurrent reports whether the Bundle's status is about the version that the BundleDeployment runs.
+func isStatusCurrent(d, reported overview.Deployment) bool {
+	running := d.Detail.RunningRevision
+	if reported.Running == nil { // the status counts several earlier revisions, or not all clusters
+		return running > 0 && running < reported.Detail.WantedRevision
+	}
+	return reported.Running.Commit == d.Running.Commit && reported.Detail.RunningRevision == running
 }
 
 func printClusterBundles(out io.Writer, rows []clusterBundle, cluster hub.Ref, now time.Time) error {
