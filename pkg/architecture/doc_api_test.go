@@ -19,13 +19,13 @@ import (
 // kubernetesType matches the fields whose members Kubernetes documents.
 var kubernetesType = regexp.MustCompile(`(?i)(selector|affinity|tolerations|envVars|agentResources|options\.resources|status\.conditions)$`)
 
+// kindsWrittenByFleet come last, so that a struct is spelled out where users set it.
+var kindsWrittenByFleet = []string{"BundleDeployment", "BundleRevision", "ClusterRegistration", "Content"}
+
 func TestReferenceAPI(t *testing.T) {
 	var index, sections strings.Builder
 	seen := map[string]string{}
-	for _, file := range repositoryFiles(t, `^charts/fleet-crd/templates/\w+\.yaml$`) {
-		var crd crds.CustomResourceDefinition
-		require.NoError(t, yaml.Unmarshal([]byte(readFile(t, file)), &crd))
-		require.Len(t, crd.Spec.Versions, 1, file)
+	for _, crd := range crdsInReferenceOrder(t) {
 		kind, schema := crd.Spec.Names.Kind, *crd.Spec.Versions[0].Schema.OpenAPIV3Schema
 		for _, common := range []string{"apiVersion", "kind", "metadata"} {
 			delete(schema.Properties, common)
@@ -35,6 +35,22 @@ func TestReferenceAPI(t *testing.T) {
 			kind, tableCell(schema.Description), crd.Spec.Scope, fieldRows(t, kind, "", schema, seen))
 	}
 	doctest.Section(t, root+"/docs/reference/api.md", "api", index.String()+sections.String())
+}
+
+func crdsInReferenceOrder(t *testing.T) []crds.CustomResourceDefinition {
+	t.Helper()
+	var byUsers, byFleet []crds.CustomResourceDefinition
+	for _, file := range repositoryFiles(t, `^charts/fleet-crd/templates/\w+\.yaml$`) {
+		var crd crds.CustomResourceDefinition
+		require.NoError(t, yaml.Unmarshal([]byte(readFile(t, file)), &crd))
+		require.Len(t, crd.Spec.Versions, 1, file)
+		if slices.Contains(kindsWrittenByFleet, crd.Spec.Names.Kind) {
+			byFleet = append(byFleet, crd)
+		} else {
+			byUsers = append(byUsers, crd)
+		}
+	}
+	return slices.Concat(byUsers, byFleet)
 }
 
 // fieldRows lists the fields below schema. A struct is spelled out once; seen maps it to a link to that place.
