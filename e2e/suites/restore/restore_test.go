@@ -53,6 +53,7 @@ func TestClustersSurviveTheirHub(t *testing.T) {
 	step("restored without status beside a live hub", f.restoreBesideLiveHub)
 	step("only workspaces restored", f.restoreWorkspaces)
 	step("restored into a running hub", f.restoreIntoRunningHub)
+	step("restored after a removal that a cluster has missed", f.restoreMissedRemoval)
 	step("revoked", f.revoke)
 }
 
