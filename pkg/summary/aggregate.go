@@ -47,7 +47,7 @@ func Aggregate(status *fleet.StatusBase, bundles []*fleet.Bundle, deployments []
 	status.NeverConnectedClusters = neverConnectedClusters(bundles, unready)
 	status.Resources = limitResources(Resources(deployments))
 
-	shown := problem{state: WorstOf(status.Summary), headline: bdstatus.Headline(status.Summary, "bundle"), urgency: urgencyOf(status.Summary)}
+	shown := problem{state: WorstOf(status.Summary), headline: sourceHeadline(status.Summary, bundles), urgency: urgencyOf(status.Summary)}
 	_, shown.message = ReadyCondition(status.Summary, "Bundle")
 	shown.health = string(shown.urgency.State)
 	if status.NeverConnectedClusters > 0 && !bdstatus.IsUnhealthy(shown.urgency) {
@@ -76,6 +76,22 @@ func Aggregate(status *fleet.StatusBase, bundles []*fleet.Bundle, deployments []
 		status.Display.Health = shown.health
 	}
 	return shown.message == "", shown.message
+}
+
+// sourceHeadline describes a source's summary. Only a Bundle knows that an unready workload is not that of its newest version.
+func sourceHeadline(own fleet.BundleSummary, bundles []*fleet.Bundle) string {
+	first := urgencyOf(own)
+	for _, bundle := range bundles {
+		isUnready := bundle.Name == first.Name && first.State == fleet.NotReady
+		if isUnready && urgencyOf(bundle.Status.Summary).Reason == string(bdstatus.EarlierVersionNotReady) {
+			return bundleHeadline(bundle)
+		}
+	}
+	return bdstatus.Headline(own, "bundle")
+}
+
+func bundleHeadline(bundle *fleet.Bundle) string {
+	return bdstatus.Headline(bundle.Status.Summary, "bundle "+bundle.Name+" on cluster")
 }
 
 // neverConnectedClusters returns how many of a source's unready clusters have never connected. Bundles only count them, so the
@@ -169,7 +185,7 @@ func bundleProblem(bundle *fleet.Bundle) problem {
 		p.urgency.NeverConnected = health.WaitsOnlyForFirstJoins()
 	}
 	if bdstatus.ShowsSummary(ready) && len(counts.NonReadyResources) > 0 {
-		p.headline = bdstatus.Headline(counts, "bundle "+bundle.Name+" on cluster")
+		p.headline = bundleHeadline(bundle)
 	}
 	return p
 }

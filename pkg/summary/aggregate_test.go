@@ -119,6 +119,21 @@ func TestAClusterThatWaitsForItsTurnIsNotCountedAsReady(t *testing.T) {
 	assert.Equal(t, "waiting for its turn in the rollout (bundle shop on cluster ws/b)", status.Display.Message)
 }
 
+func TestSourceDoesNotAttributeAnOutageToTheWaitingFix(t *testing.T) {
+	unready := readyOn("a", "shop")
+	unready.Status.Ready = false
+	bundle := &fleet.Bundle{}
+	bundle.Name = "shop"
+	bundle.Status.Conditions = append(bundle.Status.Conditions, condition("Ready", "False", "every state"))
+	Add(&bundle.Status.Summary, EntryOf("ws/a", unready, "fix"))
+	var status fleet.StatusBase
+
+	Aggregate(&status, []*fleet.Bundle{bundle}, []*fleet.BundleDeployment{unready})
+
+	assert.Equal(t, "the resources are not ready yet, on an earlier version (bundle shop on cluster ws/a)", status.Display.Message)
+	assert.Equal(t, string(fleet.NotReady), status.Display.Health)
+}
+
 func TestSourceCountsTheBundlesThatNeedApproval(t *testing.T) {
 	bundle, waits := &fleet.Bundle{}, condition("Ready", "False", "needs approval")
 	waits.Reason = fleet.BundleReasonWaitingForApproval

@@ -15,8 +15,8 @@ const (
 	MaxSize = 128 << 10
 	// onEarlierVersion follows a cause that is not about the newest version.
 	onEarlierVersion = ", on an earlier version"
-	// nextVersionWaits follows the error of a version that a fix or a rollback is to replace.
-	nextVersionWaits = "; the next version has not reached the cluster yet"
+	// onOutdatedVersion follows the failure of a version that a fix or a rollback is to replace.
+	onOutdatedVersion = ", on an outdated version"
 )
 
 // Entry is one of those that a summary counts: a deployment, or a bundle.
@@ -56,8 +56,9 @@ func EntryOf(name string, bd *fleet.BundleDeployment, want string) Entry {
 		entry.final = state.FailedOn(want) && state.Final && !isSuperseded
 		entry.changedOutsideFleet = bdstatus.ManualChangeNotice(&bd.Status) != ""
 		hasNextVersion := want != "" && (isSuperseded || want != state.DeploymentID)
-		if state.DeployFailed() && hasNextVersion {
-			entry.Message += nextVersionWaits
+		hasProblem := state.DeployFailed() || state.Unready()
+		if hasProblem && hasNextVersion && !aboutEarlierVersion {
+			entry.Message += onOutdatedVersion
 		}
 	}
 	return entry

@@ -16,14 +16,23 @@ import (
 	"github.com/rancher/fleet/pkg/internal/status/bdstatus"
 )
 
-func TestErrorOfAReplacedVersionMentionsTheNextOne(t *testing.T) {
+func TestUnreadyPausedClusterReportsItsOutdatedVersion(t *testing.T) {
+	bd := readyOn("a", "web")
+	bd.Status.Ready = false
+	cause := EntryOf("a", bd, "id").Message
+	bd.Spec.StagedDeploymentID = "fix"
+	assert.Equal(t, cause+onOutdatedVersion, EntryOf("a", bd, "id").Message)
+	assert.Equal(t, cause+onEarlierVersion, EntryOf("a", bd, "fix").Message)
+}
+
+func TestApplyErrorReportsItsOutdatedVersion(t *testing.T) {
 	const failure = "no such kind"
 	for name, test := range map[string]struct{ staged, want, message string }{
 		"the wanted version has failed":       {staged: "v1", want: "v1", message: failure},
 		"no version is wanted":                {staged: "v1", message: failure},
-		"the fix is staged":                   {staged: "v2", want: "v2", message: failure + nextVersionWaits},
-		"the fix waits in a paused workspace": {staged: "v1", want: "v2", message: failure + nextVersionWaits},
-		"the fix waits for a paused cluster":  {staged: "v2", want: "v1", message: failure + nextVersionWaits},
+		"the fix is staged":                   {staged: "v2", want: "v2", message: failure + onOutdatedVersion},
+		"the fix waits in a paused workspace": {staged: "v1", want: "v2", message: failure + onOutdatedVersion},
+		"the fix waits for a paused cluster":  {staged: "v2", want: "v1", message: failure + onOutdatedVersion},
 	} {
 		bd := &fleet.BundleDeployment{Spec: fleet.BundleDeploymentSpec{DeploymentID: "v1", StagedDeploymentID: test.staged}}
 		bd.Status.Attempt = &fleet.DeploymentAttempt{DeploymentID: "v1"}
