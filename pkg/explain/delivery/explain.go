@@ -207,6 +207,8 @@ func agentWait(cluster *fleet.Cluster, bd *fleet.BundleDeployment, now time.Time
 	return "its agent to apply the new version"
 }
 
+const anyDependency = "the current version of the bundles in dependsOn"
+
 // dependencyWait repeats what the Bundle's status says about dependencies, which Facts does not have. The status lists only a few
 // clusters, so the others get a general message.
 func dependencyWait(bundle *fleet.Bundle, c Cluster) string {
@@ -225,7 +227,7 @@ func dependencyWait(bundle *fleet.Bundle, c Cluster) string {
 		anyWaits = true
 	}
 	if anyWaits {
-		return "the current version of the bundles in dependsOn"
+		return anyDependency
 	}
 	return ""
 }
@@ -241,6 +243,11 @@ func (l Look) whyNotReleased(c Cluster) string {
 	isIncomplete := len(l.facts.Revisions) == 0 || len(l.facts.Unknown) > 0
 	if isIncomplete && status.Rollout != nil && slices.ContainsFunc(status.Rollout.Approvals, isAwaited) {
 		return status.Rollout.Message
+	}
+	// The reason of such a cluster in the status is its outage, even while it waits for a dependency.
+	isDown := c.Health.State == string(fleet.NotReady)
+	if isDown && len(l.facts.Bundle.Spec.DependsOn) > 0 && status.ObservedGeneration == l.facts.Bundle.Generation {
+		return anyDependency
 	}
 	return "the hub to reconcile the bundle"
 }

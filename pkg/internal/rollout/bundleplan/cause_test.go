@@ -202,16 +202,20 @@ func TestWorkspacePauseDoesNotHideAnUnreadyEarlierVersion(t *testing.T) {
 	}
 }
 
-func TestWaitKeepsTheMessageOfAnUnreadyEarlierVersion(t *testing.T) {
-	for _, cause := range []Cause{CauseBlocked, CauseDenied, CauseMissingGroup, CauseOldAgent, CauseDependency} {
-		messageIf := func(isReady bool) string {
-			s := snapshotWith(t, cause)
-			s.Places[edge].Deployment.Status.Ready = isReady
-			plan, _ := planAndForecast(t, s)
-			return plan.Report(0).status.Summary.NonReadyResources[0].Message
-		}
-		assert.Equal(t, messageIf(true)+"; "+bdstatus.UnreadyCause(nil)+", on an earlier version", messageIf(false), cause)
+func TestWaitDoesNotHideAnUnreadyEarlierVersion(t *testing.T) {
+	entryOf := func(cause Cause, isReady bool) fleet.NonReadyResource {
+		s := snapshotWith(t, cause)
+		s.Places[edge].Deployment.Status.Ready = isReady
+		plan, _ := planAndForecast(t, s)
+		return plan.Report(0).status.Summary.NonReadyResources[0]
 	}
+	for _, cause := range []Cause{CauseBlocked, CauseDenied, CauseMissingGroup, CauseDependency} {
+		ready, unready := entryOf(cause, true), entryOf(cause, false)
+		assert.Equal(t, bdstatus.UnreadyCause(nil)+", on an earlier version; "+ready.Message, unready.Message, cause)
+		assert.Equal(t, string(bdstatus.EarlierVersionNotReady), unready.Reason, cause)
+	}
+	assert.Equal(t, string(bdstatus.Dependency), entryOf(CauseDependency, true).Reason)
+	assert.Equal(t, string(bdstatus.AgentTooOld), entryOf(CauseOldAgent, false).Reason)
 }
 
 func TestDenialInAPausedWorkspace(t *testing.T) {

@@ -116,18 +116,18 @@ func (p *planner) summaryEntry(c *cluster) (summary.Entry, Cause) {
 		return entry, ""
 	}
 	late := entry.State == fleet.WaitApplied
-	problem := problemOf(entry)
+	isDown := entry.Reason == string(bdstatus.EarlierVersionNotReady)
 	switch w := p.statusWait(c, t, entry.State); {
-	case w.cause == CauseWorkspacePause && entry.Reason == string(bdstatus.EarlierVersionNotReady):
-		entry.Message = joinMessages(entry.Message, w.message) // the pause may be keeping the fix from a workload that is down
+	case w.applies() && isDown && w.cause != CauseOldAgent: // an old agent is a failure with its own reason
+		entry.Message = joinMessages(entry.Message, w.message) // the version that waits may be the fix
 		return entry, w.cause
 	case w.applies():
 		entry.Reason = cmp.Or(string(summaryReason(w.cause, t)), entry.Reason)
-		entry.Message = joinMessages(w.message, problem)
+		entry.Message = w.message
 		return entry, w.cause
 	case late && target.OffSchedule(t.Cluster):
 		entry.Reason = string(bdstatus.Schedule)
-		entry.Message = joinMessages("waiting for the cluster's next Schedule window", problem)
+		entry.Message = "waiting for the cluster's next Schedule window"
 	case hasProposal(t.Deployment):
 		return entry, CauseHeld
 	case entry.Message != "": // what the agent reports
@@ -138,15 +138,6 @@ func (p *planner) summaryEntry(c *cluster) (summary.Entry, Cause) {
 		entry.Message = p.plan.Rollout.Place[t.Key()].Wait
 	}
 	return entry, ""
-}
-
-// problemOf returns the message of an entry that has failed or is not ready, which a wait must not hide.
-func problemOf(entry summary.Entry) string {
-	reason := bdstatus.Reason(entry.Reason)
-	if reason.IsFailure() || reason == bdstatus.EarlierVersionNotReady || entry.State == fleet.NotReady {
-		return entry.Message
-	}
-	return ""
 }
 
 // hasProposal reports whether the hub asks a user to confirm a BundleDeployment, which may be nil.
