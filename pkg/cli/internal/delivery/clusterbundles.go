@@ -101,7 +101,8 @@ func clusterBundles(s overview.Snapshot, cluster *fleet.Cluster) (rows []cluster
 // withUnreleasedVersion adds what only the Bundle's status knows: a version that waits or is denied is not in the BundleDeployment.
 func withUnreleasedVersion(d, reported overview.Deployment) overview.Deployment {
 	looksCurrent := d.State == fleet.Ready && !d.Behind && d.Running != nil
-	isReportedBehind := reported.Behind || reported.State == fleet.WaitApplied // a denied version has no revision
+	waitsForHub := reported.State == fleet.WaitApplied && reported.Detail.WaitsForHub
+	isReportedBehind := reported.Behind || waitsForHub // a denied version has no revision
 	if !looksCurrent || !isReportedBehind || !isStatusCurrent(d, reported) {
 		return d
 	}
@@ -115,7 +116,7 @@ func withUnreleasedVersion(d, reported overview.Deployment) overview.Deployment 
 func isStatusCurrent(d, reported overview.Deployment) bool {
 	running := d.Detail.RunningRevision
 	if reported.Running == nil { // the status counts several earlier revisions, or not all clusters
-		return running > 0 && running < reported.Detail.WantedRevision
+		return running > 0 && running != reported.Detail.WantedRevision
 	}
 	return reported.Running.Commit == d.Running.Commit && reported.Detail.RunningRevision == running
 }

@@ -34,15 +34,17 @@ func TestClusterThatWaitsIsNotListedAsReady(t *testing.T) {
 	version := &fleet.RunningVersion{Commit: "aaa"}
 	deployed := overview.Deployment{State: fleet.Ready, Running: version, Detail: &detail.Deployment{RunningRevision: 2}}
 	for name, test := range map[string]struct {
-		running   *fleet.RunningVersion
-		revisions detail.Deployment
-		want      fleet.BundleState
+		running *fleet.RunningVersion
+		status  detail.Deployment
+		want    fleet.BundleState
 	}{
-		"a denied version has no revision":        {version, detail.Deployment{RunningRevision: 2, WantedRevision: 2}, fleet.WaitApplied},
-		"the clusters run several revisions":      {nil, detail.Deployment{WantedRevision: 3}, fleet.WaitApplied},
-		"the status is older than the deployment": {nil, detail.Deployment{WantedRevision: 2}, fleet.Ready},
+		"a denied version has no revision":        {version, detail.Deployment{WaitsForHub: true, RunningRevision: 2, WantedRevision: 2}, fleet.WaitApplied},
+		"the clusters run several revisions":      {nil, detail.Deployment{WaitsForHub: true, WantedRevision: 3}, fleet.WaitApplied},
+		"a rollback waits":                        {nil, detail.Deployment{WaitsForHub: true, WantedRevision: 1}, fleet.WaitApplied},
+		"the status is older than the deployment": {nil, detail.Deployment{WaitsForHub: true, WantedRevision: 2}, fleet.Ready},
+		"a forced sync has just been applied":     {version, detail.Deployment{RunningRevision: 2, WantedRevision: 2}, fleet.Ready},
 	} {
-		reported := overview.Deployment{State: fleet.WaitApplied, Running: test.running, Detail: &test.revisions}
+		reported := overview.Deployment{State: fleet.WaitApplied, Running: test.running, Detail: &test.status}
 		got := withUnreleasedVersion(deployed, reported)
 		assert.Equal(t, test.want, got.State, name)
 		assert.Equal(t, test.want != fleet.Ready, got.Behind, name)

@@ -58,6 +58,8 @@ type Deployment struct {
 	AppliedNotBefore time.Time
 	// Incomplete is set if the Bundle's status does not reveal the state or its cause.
 	Incomplete bool
+	// WaitsForHub is set if the Bundle's status reports a version that the hub has not released to the cluster.
+	WaitsForHub bool
 }
 
 // Resource is an object on a cluster.

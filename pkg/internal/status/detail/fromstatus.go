@@ -15,7 +15,7 @@ func DeploymentFromStatus(b *Bundle, c fromstatus.Cluster) *Deployment {
 		FromStatus: true, AppliedNotBefore: c.NotBefore, Cluster: c.Key, BundleCommit: b.Commit,
 		PodError: reason == bdstatus.PodError, Errors: errorsOf(c.Entry.NonReadyStatus), Cause: Cause(c.Key.Name, c.Cause),
 		RunningRevision: cmp.Or(c.Running, &fleet.RevisionStatus{}).Revision, CrashLog: c.CrashLog,
-		Unready: bdstatus.ShownState(c.Entry) == fleet.NotReady, Incomplete: c.Incomplete,
+		Unready: bdstatus.ShownState(c.Entry) == fleet.NotReady, Incomplete: c.Incomplete, WaitsForHub: fromstatus.WaitsForHub(c.Entry),
 	}
 	isFailure := reason.IsFailure() && reason != bdstatus.DriftCorrectionFailed
 	d.Failed = isFailure && !d.PodError

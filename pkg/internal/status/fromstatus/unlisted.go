@@ -79,14 +79,18 @@ func (b *Bundle) inferState(cluster *fleet.Cluster, unlisted possibleStates) Clu
 func (b *Bundle) statesWithoutReport() sets.Set[fleet.BundleState] {
 	states := sets.New(fleet.Ready)
 	for _, entry := range b.summary.NonReadyResources {
-		reason := bdstatus.Reason(entry.Reason)
-		isReleased := reason == bdstatus.Agent || reason == bdstatus.Offline || reason == bdstatus.Helm || reason == bdstatus.Download
-		waitsForHub := bdstatus.IsWait(entry.State) && !isReleased && !entry.NeverConnected
-		if waitsForHub || reason == bdstatus.InvalidTarget {
+		if WaitsForHub(entry) || bdstatus.Reason(entry.Reason) == bdstatus.InvalidTarget {
 			states.Insert(entry.State)
 		}
 	}
 	return states
+}
+
+// WaitsForHub reports whether an entry waits for a version that the hub has not released to the cluster.
+func WaitsForHub(entry fleet.NonReadyResource) bool {
+	reason := bdstatus.Reason(entry.Reason)
+	isReleased := reason == bdstatus.Agent || reason == bdstatus.Offline || reason == bdstatus.Helm || reason == bdstatus.Download
+	return bdstatus.IsWait(entry.State) && !isReleased && !entry.NeverConnected
 }
 
 // reportedBy converts an entry of a Cluster's summary to one of the Bundle's.
