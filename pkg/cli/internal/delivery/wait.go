@@ -246,14 +246,22 @@ func countSkipped(wait *hubview.BundleWait, skipped []string) string {
 
 // awaitStatusOf gives a GitRepo's status a moment to catch up with its ready bundles, so that it can be printed.
 func awaitStatusOf(ctx context.Context, h *hub.Client, repo *fleet.GitRepo, bundles []*fleet.Bundle) {
-	ready := 0
-	for _, b := range bundles {
-		ready += b.Status.Summary.Ready
-	}
 	_ = userclient.Wait(ctx, outcomeTimeout, func(string, ...any) {}, func(ctx context.Context) (string, error) {
-		if err := refreshGitRepo(ctx, h, repo); err != nil || repo.Status.Summary.Ready >= ready {
+		if err := refreshGitRepo(ctx, h, repo); err != nil || !lagsBehind(&repo.Status.StatusBase, bundles) {
 			return "", err
 		}
 		return "the status is behind", nil
 	})
+}
+
+// lagsBehind reports whether a source's status is older than its ready bundles. Its summary follows the BundleDeployments, and its
+// count of clusters also follows the Bundles, which can arrive later.
+func lagsBehind(status *fleet.StatusBase, bundles []*fleet.Bundle) bool {
+	ready, desired := 0, 0
+	for _, b := range bundles {
+		ready += b.Status.Summary.Ready
+		desired += b.Status.Summary.DesiredReady
+	}
+	allAreReady := ready > 0 && ready == desired && ready == status.Summary.DesiredReady
+	return status.Summary.Ready < ready || (allAreReady && status.ReadyClusters < status.DesiredReadyClusters)
 }
