@@ -107,3 +107,13 @@ func TestExplainNamesADependencyForUnlistedClusters(t *testing.T) {
 	facts.Bundle.Generation++
 	assert.Equal(t, "the hub to reconcile the bundle", At(facts).Explain().Clusters[0].WaitsFor)
 }
+
+func TestExplainNamesADependencyForAnUnreadyCluster(t *testing.T) {
+	facts := world(t, bundle("cm.yaml=1"), cluster("a", prod))
+	facts.Deployments[0].Status.Ready = false
+	facts.Bundle = bundle("cm.yaml=2")
+	assert.Equal(t, "the hub to reconcile the bundle", At(facts).Explain().Clusters[0].WaitsFor)
+
+	facts.Bundle.Spec.DependsOn = []fleet.BundleRef{{Name: "db"}}
+	assert.Equal(t, anyDependency, At(facts).Explain().Clusters[0].WaitsFor)
+}
