@@ -218,7 +218,9 @@ func dependencyWait(bundle *fleet.Bundle, c Cluster) string {
 	ready := conditions.GetCondition(bundle.Status.Conditions, fleet.BundleConditionReady)
 	anyWaits := ready != nil && ready.Reason == fleet.BundleDeploymentReasonWaitingForDependency
 	for _, entry := range bundle.Status.Summary.NonReadyResources {
-		if bdstatus.Reason(entry.Reason) != bdstatus.Dependency {
+		reason := bdstatus.Reason(entry.Reason)
+		namesDependency := reason == bdstatus.Dependency || (anyWaits && reason == bdstatus.EarlierVersionNotReady)
+		if !namesDependency {
 			continue
 		}
 		if entry.Name == c.Workspace+"/"+c.Name {

@@ -116,4 +116,10 @@ func TestExplainNamesADependencyForAnUnreadyCluster(t *testing.T) {
 
 	facts.Bundle.Spec.DependsOn = []fleet.BundleRef{{Name: "db"}}
 	assert.Equal(t, anyDependency, At(facts).Explain().Clusters[0].WaitsFor)
+
+	status := &facts.Bundle.Status
+	entry := fleet.NonReadyResource{Name: "ws/a", Reason: string(bdstatus.EarlierVersionNotReady), Message: "a Pod crashes; app waits for db"}
+	status.Summary.NonReadyResources = []fleet.NonReadyResource{entry}
+	conditions.SetCondition(&status.Conditions, fleet.BundleConditionReady, metav1.ConditionFalse, fleet.BundleDeploymentReasonWaitingForDependency, "", time.Time{})
+	assert.Equal(t, entry.Message, At(facts).Explain().Clusters[0].WaitsFor)
 }
