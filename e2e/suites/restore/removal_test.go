@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/rancher/fleet/e2e/lab"
+	"github.com/rancher/fleet/e2e/shim"
 	"github.com/rancher/fleet/e2e/stage"
 	"github.com/rancher/fleet/pkg/git/gittest"
 )
@@ -19,10 +20,13 @@ func (f *fixture) restoreMissedRemoval(t *testing.T) {
 	stage.RequireFull(t, "it starts another control plane")
 	const bundle = "missed-removal"
 	next := f.installHub(t, lab.New(f.root))
+	agentProxy := shim.RunTCP(t, f.hub.Hub.URL) // the controller keeps its own connection
+	f.setAddress(t, agentProxy.URL(), f.hub.HubCA)
+	f.awaitAddresses(t, "2 of 2 clusters have moved")
 	f.putBundle(t, bundle, gittest.ConfigMap(bundle, "1"))
 	f.awaitReviewed(t, bundle, imported)
 
-	f.proxies[f.hub].Refuse()
+	agentProxy.Refuse()
 	require.NoError(t, f.hub.Hub.Dynamic.Resource(stage.Bundles).Namespace(stage.Workspace).Delete(t.Context(), bundle, metav1.DeleteOptions{}))
 	stage.AwaitDeleted(t, f.hub.Hub, stage.Bundles, stage.Workspace, bundle)
 	saved := takeBackup(t, f.hub.Hub)

@@ -50,10 +50,10 @@ func TestClustersSurviveTheirHub(t *testing.T) {
 	step("restored during rollouts", f.restoreDuringRollouts)
 	step("Cluster recreated just after a resume", f.recreateClusterAfterResume)
 	step("restored into the same cluster", f.restoreIntoSameCluster)
+	step("restored after a removal that a cluster has missed", f.restoreMissedRemoval)
 	step("restored without status beside a live hub", f.restoreBesideLiveHub)
 	step("only workspaces restored", f.restoreWorkspaces)
 	step("restored into a running hub", f.restoreIntoRunningHub)
-	step("restored after a removal that a cluster has missed", f.restoreMissedRemoval)
 	step("revoked", f.revoke)
 }
 
