@@ -77,6 +77,9 @@ func (c Config) once(ctx context.Context) error {
 	if _, ok := c.Unknown(nil); !ok {
 		return nil
 	}
+	if c.Leftovers != nil {
+		c.Leftovers.beginList()
+	}
 	releases, err := c.List(ctx)
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/sirupsen/logrus"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/helmdeployer"
@@ -50,27 +51,57 @@ type Leftovers struct {
 	bundles []string
 	// failures holds the errors of the current request by ID. Retrying would repeat hooks, so it takes a new request.
 	failures map[string]string
+	// tracked are the releases that the reconciler has recorded. It may prune one at any time, so status is trusted for it only
+	// after a list that began without its record. untracked are those for which the current list did.
+	tracked, untracked sets.Set[string]
+}
+
+func releaseKey(r fleet.LeftoverRelease) string { return r.Namespace + "/" + r.Name }
+
+func releaseKeys(releases []fleet.LeftoverRelease) sets.Set[string] {
+	keys := sets.New[string]()
+	for _, r := range releases {
+		keys.Insert(releaseKey(r))
+	}
+	return keys
+}
+
+// beginList is called before the releases for the next sync are listed.
+func (l *Leftovers) beginList() {
+	if l.Recorded == nil {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	recorded, _ := l.Recorded()
+	l.untracked = l.tracked.Difference(releaseKeys(recorded))
 }
 
 // Status returns the value of status.agent.leftovers.
 func (l *Leftovers) Status() *fleet.AgentLeftovers {
 	l.mu.Lock()
-	found, synced := l.status, l.synced
-	l.mu.Unlock()
-	if l.Recorded == nil || !synced {
+	defer l.mu.Unlock()
+	found := l.status
+	if l.Recorded == nil || !l.synced {
 		return found
 	}
 	releases, volumes := l.Recorded()
-	if len(releases)+len(volumes) == 0 {
-		return found
+	recorded := releaseKeys(releases)
+	l.tracked = l.tracked.Union(recorded)
+	if found == nil && len(releases)+len(volumes) == 0 {
+		return nil
 	}
 	status := &fleet.AgentLeftovers{Count: len(releases), VolumeCount: len(volumes), Volumes: volumes[:min(len(volumes), maxListed)]}
 	if found != nil {
 		status.Count += found.Count
 		for _, release := range found.Releases {
-			if slices.ContainsFunc(releases, func(r fleet.LeftoverRelease) bool { return r.Namespace == release.Namespace && r.Name == release.Name }) {
+			switch key := releaseKey(release); {
+			case recorded.Has(key):
 				status.Count--
-			} else {
+			case l.tracked.Has(key):
+				status.Count--
+				l.Wake() // the next list shows whether it is still installed
+			default:
 				releases = append(releases, release)
 			}
 		}
@@ -178,7 +209,8 @@ func (l *Leftovers) publish(leftovers []helmdeployer.Leftover) {
 			}
 		}
 	}
-	changed := !reflect.DeepEqual(status, l.status)
+	changed := !reflect.DeepEqual(status, l.status) || len(l.untracked) > 0
+	l.tracked = l.tracked.Difference(l.untracked)
 	if !l.synced && l.Recorded != nil {
 		releases, volumes := l.Recorded()
 		changed = changed || len(releases)+len(volumes) > 0

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/helmdeployer"
 )
 
@@ -48,4 +49,37 @@ func TestFailedPruneIsReportedAndTriedOncePerRequest(t *testing.T) {
 	assert.Equal(t, maxListed+1, l.Status().Count)
 	require.Len(t, l.Status().Releases, maxListed)
 	assert.Equal(t, "the hook failed", l.Status().Releases[0].Error, "sealed releases come first")
+}
+
+func TestOlderListDoesNotReportAPrunedRelease(t *testing.T) {
+	app := helmdeployer.Leftover{ID: "listed"}
+	app.Namespace = "shop"
+	app.Name = "app"
+	for name, nextList := range map[string][]helmdeployer.Leftover{"it was pruned": nil, "it only lost its record": {app}} {
+		t.Run(name, func(t *testing.T) {
+			recorded := []fleet.LeftoverRelease{{ID: "recorded", Namespace: "shop", Name: "app"}}
+			var isWoken, isChanged bool
+			l := &Leftovers{
+				Recorded: func() ([]fleet.LeftoverRelease, []fleet.RetainedVolume) { return recorded, nil },
+				Wake:     func() { isWoken = true },
+				Changed:  func() { isChanged = true },
+				request:  "recorded",
+			}
+			l.publish([]helmdeployer.Leftover{app})
+			assert.Equal(t, &fleet.AgentLeftovers{Count: 1, Releases: recorded}, l.Status())
+			assert.False(t, isWoken)
+
+			l.beginList()
+			recorded = nil
+			l.publish([]helmdeployer.Leftover{app})
+			assert.Equal(t, &fleet.AgentLeftovers{}, l.Status())
+			assert.True(t, isWoken)
+
+			isChanged = false
+			l.beginList()
+			l.publish(nextList)
+			assert.True(t, isChanged)
+			assert.Len(t, l.Status().Releases, len(nextList))
+		})
+	}
 }
