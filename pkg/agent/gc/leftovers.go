@@ -51,9 +51,11 @@ type Leftovers struct {
 	bundles []string
 	// failures holds the errors of the current request by ID. Retrying would repeat hooks, so it takes a new request.
 	failures map[string]string
-	// tracked are the releases that the reconciler has recorded. It may prune one at any time, so status is trusted for it only
-	// after a list that began without its record. untracked are those for which the current list did.
-	tracked, untracked sets.Set[string]
+	// lastRecorded has the reconciler's last entry for each release. The reconciler may prune it at any time, so that entry is
+	// reported instead of the one in status until a list has begun without the record.
+	lastRecorded map[string]fleet.LeftoverRelease
+	// unrecorded are the keys of lastRecorded that had no record when the current list began.
+	unrecorded sets.Set[string]
 }
 
 func releaseKey(r fleet.LeftoverRelease) string { return r.Namespace + "/" + r.Name }
@@ -74,7 +76,7 @@ func (l *Leftovers) beginList() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	recorded, _ := l.Recorded()
-	l.untracked = l.tracked.Difference(releaseKeys(recorded))
+	l.unrecorded = sets.KeySet(l.lastRecorded).Difference(releaseKeys(recorded))
 }
 
 // Status returns the value of status.agent.leftovers.
@@ -87,7 +89,12 @@ func (l *Leftovers) Status() *fleet.AgentLeftovers {
 	}
 	releases, volumes := l.Recorded()
 	recorded := releaseKeys(releases)
-	l.tracked = l.tracked.Union(recorded)
+	if l.lastRecorded == nil {
+		l.lastRecorded = map[string]fleet.LeftoverRelease{}
+	}
+	for _, release := range releases {
+		l.lastRecorded[releaseKey(release)] = release
+	}
 	if found == nil && len(releases)+len(volumes) == 0 {
 		return nil
 	}
@@ -95,11 +102,11 @@ func (l *Leftovers) Status() *fleet.AgentLeftovers {
 	if found != nil {
 		status.Count += found.Count
 		for _, release := range found.Releases {
-			switch key := releaseKey(release); {
-			case recorded.Has(key):
+			switch last, wasRecorded := l.lastRecorded[releaseKey(release)]; {
+			case recorded.Has(releaseKey(release)):
 				status.Count--
-			case l.tracked.Has(key):
-				status.Count--
+			case wasRecorded:
+				releases = append(releases, last)
 				l.Wake() // the next list shows whether it is still installed
 			default:
 				releases = append(releases, release)
@@ -209,8 +216,12 @@ func (l *Leftovers) publish(leftovers []helmdeployer.Leftover) {
 			}
 		}
 	}
-	changed := !reflect.DeepEqual(status, l.status) || len(l.untracked) > 0
-	l.tracked = l.tracked.Difference(l.untracked)
+	changed := !reflect.DeepEqual(status, l.status)
+	for key := range l.unrecorded {
+		delete(l.lastRecorded, key)
+		isStillInstalled := status != nil && releaseKeys(status.Releases).Has(key)
+		changed = changed || isStillInstalled // it is now reported with another ID
+	}
 	if !l.synced && l.Recorded != nil {
 		releases, volumes := l.Recorded()
 		changed = changed || len(releases)+len(volumes) > 0

@@ -51,7 +51,7 @@ func TestFailedPruneIsReportedAndTriedOncePerRequest(t *testing.T) {
 	assert.Equal(t, "the hook failed", l.Status().Releases[0].Error, "sealed releases come first")
 }
 
-func TestOlderListDoesNotReportAPrunedRelease(t *testing.T) {
+func TestRecordedLeftoverKeepsItsIDUntilTheNextList(t *testing.T) {
 	app := helmdeployer.Leftover{ID: "listed"}
 	app.Namespace = "shop"
 	app.Name = "app"
@@ -66,13 +66,14 @@ func TestOlderListDoesNotReportAPrunedRelease(t *testing.T) {
 				request:  "recorded",
 			}
 			l.publish([]helmdeployer.Leftover{app})
-			assert.Equal(t, &fleet.AgentLeftovers{Count: 1, Releases: recorded}, l.Status())
+			previewed := &fleet.AgentLeftovers{Count: 1, Releases: recorded}
+			assert.Equal(t, previewed, l.Status())
 			assert.False(t, isWoken)
 
 			l.beginList()
 			recorded = nil
 			l.publish([]helmdeployer.Leftover{app})
-			assert.Equal(t, &fleet.AgentLeftovers{}, l.Status())
+			assert.Equal(t, previewed, l.Status(), "this list began before the record ended")
 			assert.True(t, isWoken)
 
 			isChanged = false
@@ -80,6 +81,7 @@ func TestOlderListDoesNotReportAPrunedRelease(t *testing.T) {
 			l.publish(nextList)
 			assert.True(t, isChanged)
 			assert.Len(t, l.Status().Releases, len(nextList))
+			assert.NotContains(t, l.Status().Releases, previewed.Releases[0])
 		})
 	}
 }
