@@ -85,3 +85,24 @@ func TestRecordedLeftoverKeepsItsIDUntilTheNextList(t *testing.T) {
 		})
 	}
 }
+
+func TestCollectionListsAReleaseThatHasLostItsRecord(t *testing.T) {
+	recorded := []fleet.LeftoverRelease{{ID: "recorded", Name: "app"}}
+	bundles := &countedPrunes{}
+	l := &Leftovers{
+		Deployer: allLeftovers{}, Bundles: bundles, Wake: func() {}, Changed: func() {},
+		Recorded: func() ([]fleet.LeftoverRelease, []fleet.RetainedVolume) { return recorded, nil },
+	}
+	installed := []helmdeployer.Deployed{{Name: "app"}}
+	c := Config{
+		Leftovers: l, Unknown: bundles.Unknown, Look: func(...string) {},
+		List: func(context.Context) ([]helmdeployer.Deployed, error) { return installed, nil },
+	}
+	require.NoError(t, c.once(t.Context()))
+	assert.Equal(t, recorded, l.Status().Releases)
+
+	recorded = nil
+	require.NoError(t, c.once(t.Context()))
+	require.Len(t, l.Status().Releases, 1)
+	assert.Equal(t, "id-app", l.Status().Releases[0].ID)
+}
