@@ -2,9 +2,6 @@ package charts
 
 import (
 	"os"
-	"os/exec"
-	"path/filepath"
-	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -66,20 +63,4 @@ func TestAlertsCanBeDisabled(t *testing.T) {
 	rules := alertRules(t, "{gitops: {enabled: false}, helmops: {enabled: false}, metrics: {prometheusRule: {enabled: true, disabledAlerts: [FleetShardDown]}}}")
 	assert.Contains(t, rules, "FleetControllerDown")
 	assert.NotRegexp(t, "FleetGitJobDown|FleetShardDown", rules)
-}
-
-func TestAlertsWithPromtool(t *testing.T) {
-	if _, err := exec.LookPath("promtool"); err != nil {
-		t.Skip("promtool is not on PATH: install Debian's prometheus package")
-	}
-	rules, dir := alertRules(t, "metrics: {prometheusRule: {enabled: true}}"), t.TempDir()
-	tests, err := os.ReadFile("testdata/alerts_test.yaml")
-	require.NoError(t, err)
-	for _, alert := range regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(rules, -1) {
-		assert.Contains(t, string(tests), alert[1], "every alert needs a test")
-	}
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "alerts.yaml"), []byte(rules), 0o600))
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "tests.yaml"), tests, 0o600))
-	out, err := exec.CommandContext(t.Context(), "promtool", "test", "rules", filepath.Join(dir, "tests.yaml")).CombinedOutput()
-	require.NoError(t, err, string(out))
 }

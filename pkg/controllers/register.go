@@ -133,6 +133,7 @@ func register(ctx context.Context, hub *clientfactory.Hub, o Options, hubUID str
 	announcing, err := telemetry.Register(ctx, telemetry.Deps{
 		Clusters: hub.Fleet.Cluster(), Registrations: hub.Fleet.ClusterRegistration(), Tokens: hub.Fleet.ClusterRegistrationToken(),
 		Leases: hub.Coordination.Lease(), Bundles: hub.Fleet.Bundle(), Deployments: hub.Fleet.BundleDeployment(), Clients: hub.Clients, Events: p.events, Component: component, Metrics: metrics, Clock: o.Clock,
+		GitRepos: hub.Fleet.GitRepo(), HelmOps: hub.Fleet.HelmOp(), Restrictions: hub.Fleet.GitRepoRestriction(),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("telemetry: %w", err)

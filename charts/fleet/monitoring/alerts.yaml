@@ -1,4 +1,12 @@
-# A Prometheus rule file. No rule needs the per-object metrics.
+# A Prometheus rule file. No rule needs the per-object metrics. Scrape the hub at least once a minute.
+#
+# Apart from the three alerts for a missing leader, each expression has these lines:
+#   1. The problem exists. Only this line starts an alert. "max by" removes the scrape's labels, so two leaders never add up.
+#   2. The alert fires, and the problem existed in the last four minutes.
+#   3. The alert fires, and no leader reports. A leader always exports fleet_clusters.
+# Older Prometheus Operators do not know keep_firing_for. If you rename an alert, also rename it in its expression.
+#
+# An alert without the label "name" stands for the objects beyond the 20 that fleet_problems names.
 groups:
   - name: fleet
     rules:
@@ -21,122 +29,261 @@ groups:
         annotations:
           summary: "The {{ $labels.role }} of shard {{ $labels.shard_id }} has no working leader. Check its Pods, or move its objects to another shard."
       - alert: FleetGatewayDown
-        expr: max(fleet_gateway_ready_replicas) == 0
+        expr: |-
+          max(fleet_gateway_ready_replicas) == 0
+          or min(min_over_time(fleet_gateway_ready_replicas[4m])) == 0 and on () ALERTS{alertname="FleetGatewayDown", alertstate="firing"}
+          or max(ALERTS{alertname="FleetGatewayDown", alertstate="firing"}) unless on () fleet_clusters
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "The gateway has no ready replica, so agents cannot connect. Check the Pods of Deployment fleet-gateway."
       - alert: FleetGatewayCertificateExpiring
-        expr: min(fleet_gateway_certificate_expiration_timestamp_seconds) - time() < 7 * 86400
+        expr: |-
+          min(fleet_gateway_certificate_expiration_timestamp_seconds) - time() < 7 * 86400
+          or min(min_over_time(fleet_gateway_certificate_expiration_timestamp_seconds[4m])) - time() < 7 * 86400 and on () ALERTS{alertname="FleetGatewayCertificateExpiring", alertstate="firing"}
+          or max(ALERTS{alertname="FleetGatewayCertificateExpiring", alertstate="firing"}) unless on () fleet_clusters
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "The gateway's certificate has expired or expires within 7 days. Run fleet status."
       - alert: FleetGatewayCertificateUntrusted
-        expr: max(fleet_gateway_certificate_untrusted) == 1
+        expr: |-
+          max(fleet_gateway_certificate_untrusted) == 1
+          or max(max_over_time(fleet_gateway_certificate_untrusted[4m])) == 1 and on () ALERTS{alertname="FleetGatewayCertificateUntrusted", alertstate="firing"}
+          or max(ALERTS{alertname="FleetGatewayCertificateUntrusted", alertstate="firing"}) unless on () fleet_clusters
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "The gateway's new certificate does not chain to apiServerCA, so agents reject it when they reconnect. Run fleet status."
       - alert: FleetRestorePaused
-        expr: max(fleet_restore_paused) == 1
+        expr: |-
+          max(fleet_restore_paused) == 1
+          or max(max_over_time(fleet_restore_paused[4m])) == 1 and on () ALERTS{alertname="FleetRestorePaused", alertstate="firing"}
+          or max(ALERTS{alertname="FleetRestorePaused", alertstate="firing"}) unless on () fleet_clusters
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "The hub is paused for a restore, and changes no release. Run fleet bundle confirm -A, and then fleet resume --restore."
+      - alert: FleetWorkspacePaused
+        expr: |-
+          time() - max by (workspace) (fleet_workspace_paused_timestamp_seconds) >= 86400
+          or time() - max by (workspace) (max_over_time(fleet_workspace_paused_timestamp_seconds[4m])) >= 86400 and on (workspace) ALERTS{alertname="FleetWorkspacePaused", alertstate="firing"}
+          or max by (workspace) (ALERTS{alertname="FleetWorkspacePaused", alertstate="firing"}) unless on () fleet_clusters
+        labels: {severity: warning}
+        annotations:
+          summary: "Workspace {{ $labels.workspace }} has been paused for over a day, so no change is deployed. Run fleet status -n {{ $labels.workspace }}."
       - alert: FleetClustersOffline
-        expr: sum(fleet_clusters{state=~"Silent|CredentialInvalid"}) > 0
+        expr: |-
+          max by (workspace, name) (fleet_problems{kind="Cluster", reason="Offline"})
+          or max by (workspace, name) (max_over_time(fleet_problems{kind="Cluster", reason="Offline"}[4m])) and on (workspace, name) ALERTS{alertname="FleetClustersOffline", alertstate="firing"}
+          or max by (workspace, name) (ALERTS{alertname="FleetClustersOffline", alertstate="firing"}) unless on () fleet_clusters
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} registered clusters are not connected. Run fleet cluster list -A."
+          summary: |-
+            {{ if $labels.name -}}
+            Cluster {{ $labels.workspace }}/{{ $labels.name }} is not connected. Run fleet cluster explain {{ $labels.name }} -n {{ $labels.workspace }}.
+            {{- else -}}
+            At least {{ $value }} more clusters in {{ $labels.workspace }} are not connected. Run fleet cluster list -n {{ $labels.workspace }}.
+            {{- end }}
+      # The problem is in fleet_clusters itself, so this rule needs no second line.
       - alert: FleetAllClustersOffline
-        expr: sum(fleet_clusters{state="Silent", joined_by!="local"}) > 1 and sum(fleet_clusters{state="Connected", joined_by!="local"}) == 0
+        expr: |-
+          sum(max by (joined_by) (fleet_clusters{state="Silent", joined_by!="local"})) > 1 and max(fleet_clusters{state="Connected", joined_by!="local"}) == 0
+          or max(ALERTS{alertname="FleetAllClustersOffline", alertstate="firing"}) unless on () fleet_clusters
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "No downstream cluster is connected. Check the address and certificate of the hub's API server."
       - alert: FleetCredentialExpiring
-        expr: sum by (credential) (fleet_cluster_credentials{ends=~"expired|<1d|<7d", credential!="agent"} or fleet_cluster_credentials{ends="expired"}) > 0
+        expr: |-
+          max by (workspace, name, credential) (fleet_problems{kind="Cluster", credential!=""})
+          or max by (workspace, name, credential) (max_over_time(fleet_problems{kind="Cluster", credential!=""}[4m])) and on (workspace, name, credential) ALERTS{alertname="FleetCredentialExpiring", alertstate="firing"}
+          or max by (workspace, name, credential) (ALERTS{alertname="FleetCredentialExpiring", alertstate="firing"}) unless on () fleet_clusters
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "The {{ $labels.credential }} credential of {{ $value }} clusters has expired or expires within 7 days. Run fleet cluster explain."
+          summary: |-
+            {{ if $labels.name -}}
+            The {{ $labels.credential }} credential of Cluster {{ $labels.workspace }}/{{ $labels.name }} has expired or expires within 7 days. Run fleet cluster explain {{ $labels.name }} -n {{ $labels.workspace }}.
+            {{- else -}}
+            At least {{ $value }} more clusters in {{ $labels.workspace }} have a credential ({{ $labels.credential }}) that has expired or expires within 7 days. Run fleet status -n {{ $labels.workspace }}.
+            {{- end }}
       - alert: FleetIdentityConflict
-        expr: sum(fleet_registration_ungranted_requests{reason="IdentityConflict"}) > 0
+        expr: |-
+          max by (workspace, name) (fleet_problems{kind="ClusterRegistration", reason="IdentityConflict"})
+          or max by (workspace, name) (max_over_time(fleet_problems{kind="ClusterRegistration", reason="IdentityConflict"}[4m])) and on (workspace, name) ALERTS{alertname="FleetIdentityConflict", alertstate="firing"}
+          or max by (workspace, name) (ALERTS{alertname="FleetIdentityConflict", alertstate="firing"}) unless on () fleet_clusters
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "A ClusterRegistration claims a Cluster that is pinned to another key. Approve or deny it with fleet registration."
+          summary: |-
+            {{ if $labels.name -}}
+            ClusterRegistration {{ $labels.workspace }}/{{ $labels.name }} claims a Cluster that is pinned to another key. Approve or deny it with fleet registration.
+            {{- else -}}
+            At least {{ $value }} more ClusterRegistrations in {{ $labels.workspace }} claim a Cluster that is pinned to another key. Run fleet registration list -n {{ $labels.workspace }}.
+            {{- end }}
       - alert: FleetRegistrationsPending
-        expr: sum by (reason) (fleet_registration_ungranted_requests{reason!~"Denied|Deleted|Revoked|IdentityConflict"}) > 0
+        expr: |-
+          max by (workspace, name, reason) (fleet_problems{kind="ClusterRegistration", reason!="IdentityConflict"})
+          or max by (workspace, name, reason) (max_over_time(fleet_problems{kind="ClusterRegistration", reason!="IdentityConflict"}[4m])) and on (workspace, name, reason) ALERTS{alertname="FleetRegistrationsPending", alertstate="firing"}
+          or max by (workspace, name, reason) (ALERTS{alertname="FleetRegistrationsPending", alertstate="firing"}) unless on () fleet_clusters
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} ClusterRegistrations are not granted ({{ $labels.reason }}). Run fleet registration list -A."
+          summary: |-
+            {{ if $labels.name -}}
+            ClusterRegistration {{ $labels.workspace }}/{{ $labels.name }} is not granted ({{ $labels.reason }}). Run fleet registration list -n {{ $labels.workspace }}.
+            {{- else -}}
+            At least {{ $value }} more ClusterRegistrations in {{ $labels.workspace }} are not granted ({{ $labels.reason }}). Run fleet registration list -n {{ $labels.workspace }}.
+            {{- end }}
       - alert: FleetProvenanceNotEnforced
-        expr: max(fleet_registration_provenance_enforced) == 0
+        expr: |-
+          max(fleet_registration_provenance_enforced) == 0
+          or min(min_over_time(fleet_registration_provenance_enforced[4m])) == 0 and on () ALERTS{alertname="FleetProvenanceNotEnforced", alertstate="firing"}
+          or max(ALERTS{alertname="FleetProvenanceNotEnforced", alertstate="firing"}) unless on () fleet_clusters
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "The API server does not verify who creates ClusterRegistrations. See the ProvenanceEnforced condition of a registration token."
       - alert: FleetBundlesRefused
-        expr: sum(fleet_bundles{state="Refused"}) > 0
+        expr: |-
+          max by (workspace, name) (fleet_problems{kind="Bundle", reason="Refused"})
+          or max by (workspace, name) (max_over_time(fleet_problems{kind="Bundle", reason="Refused"}[4m])) and on (workspace, name) ALERTS{alertname="FleetBundlesRefused", alertstate="firing"}
+          or max by (workspace, name) (ALERTS{alertname="FleetBundlesRefused", alertstate="firing"}) unless on () fleet_clusters
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} Bundles have an error that needs user action. Run fleet bundle list -A."
+          summary: |-
+            {{ if $labels.name -}}
+            Bundle {{ $labels.workspace }}/{{ $labels.name }} has an error that needs user action. Run fleet bundle explain {{ $labels.name }} -n {{ $labels.workspace }}.
+            {{- else -}}
+            At least {{ $value }} more Bundles in {{ $labels.workspace }} have an error that needs user action. Run fleet bundle list -n {{ $labels.workspace }}.
+            {{- end }}
       - alert: FleetBundleDeploymentsFailing
-        expr: sum by (of) (fleet_bundledeployments{state="ErrApplied"}) > 0
+        expr: |-
+          max by (workspace, name, of) (fleet_problems{kind="Bundle", reason=~"ErrApplied|AgentErrApplied"})
+          or max by (workspace, name, of) (max_over_time(fleet_problems{kind="Bundle", reason=~"ErrApplied|AgentErrApplied"}[4m])) and on (workspace, name, of) ALERTS{alertname="FleetBundleDeploymentsFailing", alertstate="firing"}
+          or max by (workspace, name, of) (ALERTS{alertname="FleetBundleDeploymentsFailing", alertstate="firing"}) unless on () fleet_clusters
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} BundleDeployments of {{ $labels.of }} bundles could not be applied. Run fleet bundle list -A."
+          summary: |-
+            {{ if $labels.name -}}
+            Bundle {{ $labels.workspace }}/{{ $labels.name }} could not be applied on some clusters. Run fleet bundle explain {{ $labels.name }} -n {{ $labels.workspace }}.
+            {{- else -}}
+            At least {{ $value }} more Bundles in {{ $labels.workspace }} could not be applied on some clusters. Run fleet bundle list -n {{ $labels.workspace }}.
+            {{- end }}
       - alert: FleetGitReposStalled
-        expr: sum(fleet_gitrepos{state="Stalled"}) > 0
+        expr: |-
+          max by (workspace, name) (fleet_problems{kind="GitRepo", reason="Stalled"})
+          or max by (workspace, name) (max_over_time(fleet_problems{kind="GitRepo", reason="Stalled"}[4m])) and on (workspace, name) ALERTS{alertname="FleetGitReposStalled", alertstate="firing"}
+          or max by (workspace, name) (ALERTS{alertname="FleetGitReposStalled", alertstate="firing"}) unless on () fleet_clusters
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} GitRepos cannot be polled or synced. Run fleet gitrepo list -A."
+          summary: |-
+            {{ if $labels.name -}}
+            GitRepo {{ $labels.workspace }}/{{ $labels.name }} cannot be polled or synced. Run fleet gitrepo explain {{ $labels.name }} -n {{ $labels.workspace }}.
+            {{- else -}}
+            At least {{ $value }} more GitRepos in {{ $labels.workspace }} cannot be polled or synced. Run fleet gitrepo list -n {{ $labels.workspace }}.
+            {{- end }}
       - alert: FleetHelmOpsStalled
-        expr: sum(fleet_helmops{state="Stalled"}) > 0
+        expr: |-
+          max by (workspace, name) (fleet_problems{kind="HelmOp", reason="Stalled"})
+          or max by (workspace, name) (max_over_time(fleet_problems{kind="HelmOp", reason="Stalled"}[4m])) and on (workspace, name) ALERTS{alertname="FleetHelmOpsStalled", alertstate="firing"}
+          or max by (workspace, name) (ALERTS{alertname="FleetHelmOpsStalled", alertstate="firing"}) unless on () fleet_clusters
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} HelmOps are invalid or cannot find their chart. Run fleet helmop list -A."
+          summary: |-
+            {{ if $labels.name -}}
+            HelmOp {{ $labels.workspace }}/{{ $labels.name }} is invalid or cannot find its chart. Run fleet helmop explain {{ $labels.name }} -n {{ $labels.workspace }}.
+            {{- else -}}
+            At least {{ $value }} more HelmOps in {{ $labels.workspace }} are invalid or cannot find their chart. Run fleet helmop list -n {{ $labels.workspace }}.
+            {{- end }}
       - alert: FleetInstallsFailing
-        expr: sum(fleet_delivery_failures{reason="InstallFailed"}) > 0
+        expr: |-
+          max by (workspace, name) (fleet_problems{kind="Bundle", reason="InstallFailed"})
+          or max by (workspace, name) (max_over_time(fleet_problems{kind="Bundle", reason="InstallFailed"}[4m])) and on (workspace, name) ALERTS{alertname="FleetInstallsFailing", alertstate="firing"}
+          or max by (workspace, name) (ALERTS{alertname="FleetInstallsFailing", alertstate="firing"}) unless on () fleet_clusters
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} BundleDeployments cannot be installed or upgraded. Run fleet bundle list -A."
+          summary: |-
+            {{ if $labels.name -}}
+            Bundle {{ $labels.workspace }}/{{ $labels.name }} cannot be installed or upgraded on some clusters. Run fleet bundle explain {{ $labels.name }} -n {{ $labels.workspace }}.
+            {{- else -}}
+            At least {{ $value }} more Bundles in {{ $labels.workspace }} cannot be installed or upgraded on some clusters. Run fleet bundle list -n {{ $labels.workspace }}.
+            {{- end }}
       - alert: FleetDependenciesMissing
-        expr: sum(fleet_delivery_failures{reason="MissingDependency"}) > 0
+        expr: |-
+          max by (workspace, name) (fleet_problems{kind="Bundle", reason="MissingDependency"})
+          or max by (workspace, name) (max_over_time(fleet_problems{kind="Bundle", reason="MissingDependency"}[4m])) and on (workspace, name) ALERTS{alertname="FleetDependenciesMissing", alertstate="firing"}
+          or max by (workspace, name) (ALERTS{alertname="FleetDependenciesMissing", alertstate="firing"}) unless on () fleet_clusters
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} BundleDeployments depend on a bundle that does not exist. Run fleet bundle list -A."
+          summary: |-
+            {{ if $labels.name -}}
+            Bundle {{ $labels.workspace }}/{{ $labels.name }} depends on a bundle that does not exist. Run fleet bundle explain {{ $labels.name }} -n {{ $labels.workspace }}.
+            {{- else -}}
+            At least {{ $value }} more Bundles in {{ $labels.workspace }} depend on a bundle that does not exist. Run fleet bundle list -n {{ $labels.workspace }}.
+            {{- end }}
+      # A container that crashes is ready between its restarts, so the first line also bridges gaps.
       - alert: FleetWorkloadsNotReady
-        expr: sum(fleet_delivery_failures{reason="WorkloadNotReady"}) > 0
+        expr: |-
+          max by (workspace, name) (max_over_time(fleet_problems{kind="Bundle", reason="WorkloadNotReady"}[3m]))
+          or max by (workspace, name) (max_over_time(fleet_problems{kind="Bundle", reason="WorkloadNotReady"}[4m])) and on (workspace, name) ALERTS{alertname="FleetWorkloadsNotReady", alertstate="firing"}
+          or max by (workspace, name) (ALERTS{alertname="FleetWorkloadsNotReady", alertstate="firing"}) unless on () fleet_clusters
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} BundleDeployments are installed, but stay unready. Run fleet bundle list -A."
+          summary: |-
+            {{ if $labels.name -}}
+            Bundle {{ $labels.workspace }}/{{ $labels.name }} is installed, but stays unready on some clusters. Run fleet bundle explain {{ $labels.name }} -n {{ $labels.workspace }}.
+            {{- else -}}
+            At least {{ $value }} more Bundles in {{ $labels.workspace }} are installed, but stay unready on some clusters. Run fleet bundle list -n {{ $labels.workspace }}.
+            {{- end }}
       - alert: FleetUninstallsFailing
-        expr: sum(fleet_delivery_failures{reason="UninstallFailed"}) > 0
+        expr: |-
+          max by (workspace, name) (fleet_problems{kind="Cluster", reason="UninstallFailed"})
+          or max by (workspace, name) (max_over_time(fleet_problems{kind="Cluster", reason="UninstallFailed"}[4m])) and on (workspace, name) ALERTS{alertname="FleetUninstallsFailing", alertstate="firing"}
+          or max by (workspace, name) (ALERTS{alertname="FleetUninstallsFailing", alertstate="firing"}) unless on () fleet_clusters
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} clusters cannot uninstall a release. Run fleet cluster explain."
+          summary: |-
+            {{ if $labels.name -}}
+            Cluster {{ $labels.workspace }}/{{ $labels.name }} cannot uninstall a release. Run fleet cluster explain {{ $labels.name }} -n {{ $labels.workspace }}.
+            {{- else -}}
+            At least {{ $value }} more clusters in {{ $labels.workspace }} cannot uninstall a release. Run fleet status -n {{ $labels.workspace }}.
+            {{- end }}
       - alert: FleetBundleTargetsInvalid
-        expr: sum(fleet_delivery_failures{reason="InvalidTarget"}) > 0
+        expr: |-
+          max by (workspace, name) (fleet_problems{kind="Bundle", reason="InvalidTarget"})
+          or max by (workspace, name) (max_over_time(fleet_problems{kind="Bundle", reason="InvalidTarget"}[4m])) and on (workspace, name) ALERTS{alertname="FleetBundleTargetsInvalid", alertstate="firing"}
+          or max by (workspace, name) (ALERTS{alertname="FleetBundleTargetsInvalid", alertstate="firing"}) unless on () fleet_clusters
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} Bundles have invalid options or templates for some clusters. Run fleet bundle list -A."
+          summary: |-
+            {{ if $labels.name -}}
+            Bundle {{ $labels.workspace }}/{{ $labels.name }} has invalid options or templates for some clusters. Run fleet bundle explain {{ $labels.name }} -n {{ $labels.workspace }}.
+            {{- else -}}
+            At least {{ $value }} more Bundles in {{ $labels.workspace }} have invalid options or templates for some clusters. Run fleet bundle list -n {{ $labels.workspace }}.
+            {{- end }}
       - alert: FleetBundlesRolledBack
-        expr: sum(fleet_delivery_failures{reason="RolledBack"}) > 0
+        expr: |-
+          max by (workspace, name) (fleet_problems{kind="Bundle", reason="RolledBack"})
+          or max by (workspace, name) (max_over_time(fleet_problems{kind="Bundle", reason="RolledBack"}[4m])) and on (workspace, name) ALERTS{alertname="FleetBundlesRolledBack", alertstate="firing"}
+          or max by (workspace, name) (ALERTS{alertname="FleetBundlesRolledBack", alertstate="firing"}) unless on () fleet_clusters
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} Bundles run an earlier version than their source has. Run fleet bundle history."
+          summary: |-
+            {{ if $labels.name -}}
+            Bundle {{ $labels.workspace }}/{{ $labels.name }} runs an earlier version than its source has. Run fleet bundle history {{ $labels.name }} -n {{ $labels.workspace }}.
+            {{- else -}}
+            At least {{ $value }} more Bundles in {{ $labels.workspace }} run an earlier version than their source has. Run fleet bundle list -n {{ $labels.workspace }}.
+            {{- end }}

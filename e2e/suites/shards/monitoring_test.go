@@ -91,6 +91,8 @@ func (f *fixture) testQueries(t *testing.T, prometheus string) {
 			queries = append(queries, strings.ReplaceAll(target.Expr, "$__rate_interval", "5m"))
 		}
 	}
+	// This hub has no problem, no pause and no rare event to show. The suite alerts runs those queries.
+	queries = slices.DeleteFunc(queries, regexp.MustCompile(`fleet_problems|fleet_workspace_paused|level!~|__range`).MatchString)
 	for _, query := range append(queries, `sum(fleet_leader) == 6`, `sum(fleet_bundle_state) == sum(fleet_bundles)`) {
 		stage.Eventually(t, "a result for "+query, func(ctx context.Context) (bool, string, error) {
 			body := fetch(ctx, "http://"+prometheus+"/api/v1/query?query="+url.QueryEscape(query))

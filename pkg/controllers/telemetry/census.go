@@ -21,6 +21,10 @@ type pair [2]string
 type census struct {
 	clusters, credentials, ungranted, tokens map[pair]int
 	bundles, deployments, failures           map[pair]int
+	// These name objects, so they have only what exists.
+	problems problems
+	verdicts verdicts
+	pauses   pauses
 }
 
 // unanswered is the reason of a request that the hub has not said anything of yet.
@@ -51,6 +55,7 @@ func newCensus() census {
 	c := census{
 		clusters: map[pair]int{}, credentials: map[pair]int{}, ungranted: map[pair]int{}, tokens: map[pair]int{},
 		bundles: map[pair]int{}, deployments: map[pair]int{}, failures: map[pair]int{},
+		problems: problems{}, verdicts: verdicts{}, pauses: pauses{},
 	}
 	fill(c.clusters, clusterStates, joinMethods)
 	fill(c.credentials, credentialKinds, terms)
@@ -76,17 +81,22 @@ func (c census) addCluster(cluster *fleet.Cluster, now time.Time) {
 	}
 	state, _ := registration.StateOf(cluster)
 	c.clusters[pair{known(clusterStates, state), registration.JoinMethod(cluster)}]++
+	c.problems.addConnection(cluster, state)
 	if len(problem.Uninstalls(cluster)) > 0 {
 		c.failures[pair{problem.ReasonUninstallFailed}]++
+		c.problems.addUninstall(cluster)
 	}
 	for kind, term := range credentialTerms(cluster, now) {
 		c.credentials[pair{kind, term}]++
+		c.problems.addCredential(cluster, kind, term)
 	}
 }
 
 func (c census) addRequest(r *fleet.ClusterRegistration) {
 	if !r.Status.Granted {
-		c.ungranted[pair{reasonLabel(grantOf(r))}]++
+		reason := reasonLabel(grantOf(r))
+		c.ungranted[pair{reason}]++
+		c.problems.addRequest(r, reason)
 	}
 }
 
@@ -131,6 +141,8 @@ const day = 24 * time.Hour
 // Terms in which something ends.
 const (
 	termExpired = "expired"
+	termDay     = "<1d"
+	termWeek    = "<7d"
 	termMore    = "more"
 	termUnknown = "unknown"
 )
@@ -139,9 +151,9 @@ const (
 var bounds = []struct {
 	term string
 	less time.Duration
-}{{"<1d", day}, {"<7d", 7 * day}, {"<30d", 30 * day}, {"<90d", 90 * day}}
+}{{termDay, day}, {termWeek, 7 * day}, {"<30d", 30 * day}, {"<90d", 90 * day}}
 
-var terms = []string{termExpired, "<1d", "<7d", "<30d", "<90d", termMore, termUnknown}
+var terms = []string{termExpired, termDay, termWeek, "<30d", "<90d", termMore, termUnknown}
 
 // credentialTerms are the terms of what a cluster has: a registered one an agent's credential and the hub's CA, an
 // imported one a kubeconfig.

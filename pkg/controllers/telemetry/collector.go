@@ -1,6 +1,7 @@
 package telemetry
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -30,7 +31,9 @@ var (
 type collector struct {
 	clusters, requests, tokens kube.Watched
 	bundles, deployments       kube.Watched
-	clock                      clock.PassiveClock
+	// These may be nil.
+	gitRepos, helmOps, restrictions kube.Watched
+	clock                           clock.PassiveClock
 
 	mu      sync.Mutex
 	taken   time.Time
@@ -39,7 +42,9 @@ type collector struct {
 
 // Describe names what Collect has.
 func (c *collector) Describe(to chan<- *prometheus.Desc) {
-	for _, desc := range []*prometheus.Desc{clustersDesc, credentialsDesc, ungrantedDesc, tokensDesc, bundlesDesc, deploymentsDesc, failuresDesc} {
+	for _, desc := range []*prometheus.Desc{
+		clustersDesc, credentialsDesc, ungrantedDesc, tokensDesc, bundlesDesc, deploymentsDesc, failuresDesc, problemsDesc, verdictsDesc, pausesDesc,
+	} {
 		to <- desc
 	}
 }
@@ -54,8 +59,8 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 func (c *collector) current() []prometheus.Metric {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, kind := range []kube.Watched{c.clusters, c.requests, c.tokens, c.bundles, c.deployments} {
-		if !kind.Informer().HasSynced() {
+	for _, kind := range []kube.Watched{c.clusters, c.requests, c.tokens, c.bundles, c.deployments, c.gitRepos, c.helmOps, c.restrictions} {
+		if kind != nil && !kind.Informer().HasSynced() {
 			return nil
 		}
 	}
@@ -72,10 +77,16 @@ func (c *collector) count(now time.Time) census {
 	each(c.tokens, out.addToken)
 	each(c.bundles, out.addBundle)
 	each(c.deployments, func(bd *fleet.BundleDeployment) { out.addDeployment(bd, targetOf(bd, c.bundles, c.clusters, now)) })
+	each(c.gitRepos, out.problems.addGitRepo)
+	each(c.helmOps, out.problems.addHelmOp)
+	each(c.restrictions, out.pauses.add)
 	return out
 }
 
 func each[T any](kind kube.Watched, add func(T)) {
+	if kind == nil {
+		return
+	}
 	for _, obj := range kind.Informer().GetStore().List() {
 		if o, ok := obj.(T); ok {
 			add(o)
@@ -96,5 +107,5 @@ func figuresOf(c census) (out []prometheus.Metric) {
 	add(bundlesDesc, 2, c.bundles)
 	add(deploymentsDesc, 2, c.deployments)
 	add(failuresDesc, 1, c.failures)
-	return out
+	return slices.Concat(out, c.problems.series(), c.verdicts.series(), c.pauses.series())
 }

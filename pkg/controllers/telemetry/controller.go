@@ -19,6 +19,8 @@ import (
 type Deps struct {
 	Clusters, Registrations, Tokens, Leases kube.Watched
 	Bundles, Deployments                    kube.Watched
+	// GitRepos, HelmOps and Restrictions are optional. They are read for fleet_problems and the pauses of workspaces.
+	GitRepos, HelmOps, Restrictions kube.Watched
 	// Clients write the Events about decisions, Events takes all others.
 	Clients kubernetes.Interface
 	Events  record.EventRecorder
@@ -56,7 +58,7 @@ func Register(ctx context.Context, deps Deps) (func(context.Context), error) {
 	follow(ctx, deps.Deployments, o.onDeployment)
 	deps.Metrics.register(&collector{
 		clusters: deps.Clusters, requests: deps.Registrations, tokens: deps.Tokens, bundles: deps.Bundles, deployments: deps.Deployments,
-		clock: deps.Clock,
+		gitRepos: deps.GitRepos, helmOps: deps.HelmOps, restrictions: deps.Restrictions, clock: deps.Clock,
 	})
 	context.AfterFunc(ctx, deps.Metrics.Close)
 	return func(ctx context.Context) {

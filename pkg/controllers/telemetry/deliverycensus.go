@@ -60,26 +60,49 @@ func ownerOf(isAgents bool) string {
 }
 
 func (c census) addBundle(b *fleet.Bundle) {
-	c.bundles[pair{bundleState(b), ownerOf(problem.IsAgentBundle(b))}]++
+	state, ofAgent := bundleState(b), problem.IsAgentBundle(b)
+	c.bundles[pair{state, ownerOf(ofAgent)}]++
+	if !ofAgent {
+		c.verdicts.add(b)
+	}
+	if state == stateRefused {
+		c.problems.addBundle(b, stateRefused)
+	}
 	if _, message := problem.InvalidTarget(b); message != "" && b.DeletionTimestamp == nil {
 		c.failures[pair{reasonInvalidTarget}]++
+		c.problems.addBundle(b, reasonInvalidTarget)
 	}
 	if conditions.IsTrue(b.Status.Conditions, fleet.ConditionRolledBack) {
 		c.failures[pair{problem.ReasonRolledBack}]++
+		c.problems.addBundle(b, problem.ReasonRolledBack)
 	}
 }
 
 // addDeployment counts a BundleDeployment. Without the Bundle and the Cluster in target, an unready workload is no failure.
 func (c census) addDeployment(bd *fleet.BundleDeployment, target bdstatus.Target) {
 	state, ofAgent := bdstatus.Of(bd, target), isAgents(bd)
+	if reason := failureReason(state, ofAgent, target.Cluster); reason != "" {
+		c.failures[pair{reason}]++
+		c.problems.addDeployment(bd, target.Bundle, reason)
+	}
+	label := deploymentState(state)
+	c.deployments[pair{label, ownerOf(ofAgent)}]++
+	if label == string(fleet.ErrApplied) {
+		c.problems.addDeployment(bd, target.Bundle, label)
+	}
+}
+
+// failureReason returns the reason in fleet_delivery_failures, or "" if the deployment does not count there.
+func failureReason(state bdstatus.State, ofAgent bool, cluster *fleet.Cluster) string {
 	switch {
 	case state.Phase != bdstatus.Failed:
+		return ""
 	case state.Reason == bdstatus.MissingDependency:
-		c.failures[pair{reasonMissingDependency}]++
+		return reasonMissingDependency
 	case state.DeployFailed() && state.Released == fleet.NotReady:
-		c.failures[pair{reasonInstallFailed}]++
-	case state.Unready() && !ofAgent && isConnected(target.Cluster):
-		c.failures[pair{problem.ReasonWorkloadNotReady}]++
+		return reasonInstallFailed
+	case state.Unready() && !ofAgent && isConnected(cluster):
+		return problem.ReasonWorkloadNotReady
 	}
-	c.deployments[pair{deploymentState(state), ownerOf(ofAgent)}]++
+	return ""
 }

@@ -23,6 +23,7 @@ const (
 	reasonIdentityConflict  = "IdentityConflict"
 	reasonImportAccountGone = "ImportAccountGone"
 	reasonExpiresSoon       = "ExpiresSoon"
+	reasonDeleted           = "Deleted"
 	reasonRevoked           = "Revoked"
 	reasonWaitingForAgent   = "WaitingForAgent"
 )
@@ -49,7 +50,7 @@ var results = []string{
 }
 
 // requestWaits are the reasons of Granted that end by themselves, or follow from an order.
-var requestWaits = []string{"WaitingForImportAccount", "WaitingForDeletion", "WaitingForNamespace", "WaitingForProvenance", "Deleted"}
+var requestWaits = []string{"WaitingForImportAccount", "WaitingForDeletion", "WaitingForNamespace", "WaitingForProvenance", reasonDeleted}
 
 // requestRefusals are the reasons of Granted that keep a request until somebody does something, but a denial.
 var requestRefusals = []string{

@@ -40,7 +40,7 @@ func TestEachAttemptAtAnImportIsCounted(t *testing.T) {
 	assert.Subset(t, importFailures, attemptFailures)
 }
 
-// S06 and E13: what others choose, such as a name or a reason, makes no series, and nothing is left of what was deleted.
+// S06 and E13: what others choose, such as a name or a reason, makes a limited number of series, and nothing is left of what was deleted.
 func TestNoSeriesComesOfWhatOthersChoose(t *testing.T) {
 	h := newHub()
 	h.start(t)
@@ -63,7 +63,7 @@ func TestNoSeriesComesOfWhatOthersChoose(t *testing.T) {
 	h.counts(t, many, "fleet_registration_tokens", of("state", "Failing"))
 	h.becomes(t, many, "fleet_registration_refusals_total", of("reason", "other"))
 	h.becomes(t, many, "fleet_cluster_imports_total", of("result", "other"))
-	assert.Equal(t, before, series())
+	assert.Equal(t, before+maxNamed+1, series(), "only fleet_problems names some of the ungranted ClusterRegistrations")
 
 	for i := range many {
 		h.clusters.Delete(cluster(fmt.Sprintf("c-%d", i)))
