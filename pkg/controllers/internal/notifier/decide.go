@@ -25,6 +25,8 @@ const (
 	// settle is how long a change must last, and how long other objects may join it, before it is sent. slowSettle applies
 	// to changes that often revert.
 	settle, slowSettle = 5 * time.Second, 30 * time.Second
+	// restartSettle is how long a failed workload must stay ready before it has recovered without a new version.
+	restartSettle = 2 * time.Minute
 	// sameEvent is how long further failures of a revision count as part of the one that was sent.
 	sameEvent = 10 * time.Minute
 	// maxHold limits how long a recovery waits for the other Bundles of its GitRepo.
@@ -64,10 +66,12 @@ func classOf(reason, revision string) string {
 	return reason
 }
 
-// record is a problem that the receiver knows. A restart loses group and sent.
+// record is a problem that the receiver knows. A restart loses group, sent and unready.
 type record struct {
 	reason, revision, group string
 	sent                    time.Time
+	// unready is set if the failure has been an unready workload since it was sent, whatever its first reason was.
+	unready bool
 }
 
 // topic identifies the changes that share a message.
@@ -136,11 +140,12 @@ func (t *tracker) findProblems(objects map[ref]object, heartbeat time.Duration, 
 			it := item{key, classOf(p.Reason, p.Revision)}
 			open[it] = true
 			if r, known := t.reported[it]; known && (r.revision == p.Revision || p.Inherited || p.Revision == "") {
+				t.noteUnready(it, p)
 				continue
 			}
 			to, quiet := topic{kind: key.kind, class: it.class, group: o.group, revision: p.Revision}, settle
 			if sent, found := recent[to]; found {
-				t.reported[it] = record{p.Reason, p.Revision, o.group, sent}
+				t.reported[it] = record{reason: p.Reason, revision: p.Revision, group: o.group, sent: sent}
 				continue
 			}
 			switch {
@@ -157,12 +162,22 @@ func (t *tracker) findProblems(objects map[ref]object, heartbeat time.Duration, 
 	return open
 }
 
+// noteUnready records that a reported failure has become an unready workload, whose recovery takes longer to confirm.
+func (t *tracker) noteUnready(it item, p problem.Problem) {
+	if p.Reason == problem.ReasonWorkloadNotReady {
+		r := t.reported[it]
+		r.unready = true
+		t.reported[it] = r
+	}
+}
+
 func (t *tracker) findRecoveries(objects map[ref]object, heartbeat time.Duration, now time.Time, open map[item]bool) {
 	progressing := map[string]bool{}
 	for it, r := range t.reported {
 		o, exists := objects[it.ref]
 		to, quiet := topic{kind: it.kind, class: it.class, group: cmp.Or(o.group, r.group), recovery: true}, settle
 		failing := func(p problem.Problem) bool { return p.Reason != problem.ReasonWaitingForApproval }
+		wasUnready := exists && (r.unready || r.reason == problem.ReasonWorkloadNotReady)
 		switch {
 		case open[it]:
 			continue
@@ -177,8 +192,10 @@ func (t *tracker) findRecoveries(objects map[ref]object, heartbeat time.Duration
 			continue
 		case it.kind == kindCluster:
 			quiet += heartbeat
-		case r.reason == problem.ReasonWorkloadNotReady && r.revision == o.revision:
-			quiet = slowSettle // a container that crashes can be ready between restarts
+		case wasUnready && r.revision == o.revision:
+			quiet = restartSettle // a container that crashes can be ready between restarts
+		case wasUnready:
+			quiet = slowSettle // the new version may crash too
 		}
 		if it.kind == kindBundle {
 			to.class = ""
@@ -232,7 +249,7 @@ func (t *tracker) done(b *batch, now time.Time) {
 		if b.recovery {
 			delete(t.reported, c.item)
 		} else {
-			t.reported[c.item] = record{c.Reason, c.Revision, b.group, now}
+			t.reported[c.item] = record{reason: c.Reason, revision: c.Revision, group: b.group, sent: now}
 		}
 	}
 }

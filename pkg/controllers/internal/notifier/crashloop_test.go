@@ -1,0 +1,107 @@
+package notifier
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/internal/status/problem"
+)
+
+// crashLoop reports a container's restarts in a BundleDeployment and its Bundle, and classifies them as the controller does.
+type crashLoop struct {
+	*timeline
+	bundle     *fleet.Bundle
+	deployment *fleet.BundleDeployment
+	backoff    time.Duration
+	sent       []string
+}
+
+func newCrashLoop() *crashLoop {
+	c := &crashLoop{timeline: newTimeline(), bundle: fleet.NewBundle("ns", "web", fleet.Bundle{}), deployment: &fleet.BundleDeployment{}}
+	c.bundle.Status.Summary.DesiredReady = 1
+	c.deploy("c1")
+	return c
+}
+
+func (c *crashLoop) deploy(commit string) {
+	c.bundle.Labels = map[string]string{fleet.CommitLabel: commit}
+	c.deployment.Spec = fleet.BundleDeploymentSpec{DeploymentID: commit, StagedDeploymentID: commit}
+	c.deployment.Status.AppliedDeploymentID = commit
+	c.deployment.Status.NonModified = true
+	c.backoff = 10 * time.Second
+}
+
+// stay keeps the container ready or crashed for some time.
+func (c *crashLoop) stay(isReady bool, duration time.Duration) {
+	status := corev1.ConditionTrue
+	c.deployment.Status.Ready = isReady
+	c.deployment.Status.NonReadyStatus = nil
+	c.bundle.Status.Summary.Ready = 1
+	if !isReady {
+		var crashed fleet.NonReadyStatus
+		crashed.Summary.Error = true
+		status = corev1.ConditionFalse
+		c.deployment.Status.NonReadyStatus = []fleet.NonReadyStatus{crashed}
+		c.bundle.Status.Summary.Ready = 0
+	}
+	conditions.SetCondition(&c.deployment.Status.Conditions, fleet.BundleDeploymentConditionReady, status, "", "", c.now)
+	conditions.SetCondition(&c.bundle.Status.Conditions, fleet.BundleConditionReady, status, "", "", c.now)
+	lookup := problem.Lookup{
+		Deployments: func(*fleet.Bundle) []*fleet.BundleDeployment { return []*fleet.BundleDeployment{c.deployment} },
+		Cluster:     func(types.NamespacedName) *fleet.Cluster { return &fleet.Cluster{} },
+	}
+	for end := c.now.Add(duration); c.now.Before(end); {
+		c.objects[ref{kindBundle, "web"}] = bundleObject(c.bundle, lookup.Bundle(c.bundle, c.now))
+		c.sent = append(c.sent, c.pass(time.Second)...)
+	}
+}
+
+// crash restarts the container ten times. The kubelet doubles its backoff up to five minutes.
+func (c *crashLoop) crash(after time.Duration) {
+	for range 10 {
+		c.stay(true, after)
+		c.stay(false, c.backoff)
+		c.backoff = min(2*c.backoff, 5*time.Minute)
+	}
+}
+
+func TestACrashLoopSendsOneMessage(t *testing.T) {
+	for _, running := range []time.Duration{time.Second, 20 * time.Second, 100 * time.Second} {
+		c := newCrashLoop()
+		c.crash(running)
+		require.Equal(t, []string{"Workload not ready: Bundle ns/web at c1"}, c.sent, running)
+
+		c.tracker = newTracker(c.stored())
+		c.crash(running)
+		require.Len(t, c.sent, 1, "a new leader sends nothing")
+
+		c.stay(true, 3*time.Minute)
+		assert.Equal(t, []string{"Recovered: Bundle ns/web at c1"}, c.sent[1:])
+	}
+}
+
+func TestANewVersionThatStillCrashesIsNoRecovery(t *testing.T) {
+	c := newCrashLoop()
+	c.crash(20 * time.Second)
+	c.deploy("c2")
+	c.crash(20 * time.Second)
+	c.deploy("c3")
+	c.stay(true, time.Minute)
+	assert.Equal(t, []string{"Workload not ready: Bundle ns/web at c1", "Workload not ready: Bundle ns/web at c2", "Recovered: Bundle ns/web at c3"}, c.sent)
+}
+
+func TestAFailedDeploymentThatBecomesACrashLoopSendsOneMessage(t *testing.T) {
+	c := newCrashLoop()
+	c.set(kindBundle, "web", "DeployFailed@c1")
+	c.sent = c.pass(time.Minute)
+	c.stay(false, 2*time.Minute)
+	c.crash(20 * time.Second)
+	assert.Equal(t, []string{"Deployment failed: Bundle ns/web at c1"}, c.sent)
+}
