@@ -1,0 +1,16 @@
+// Package alerts_test runs Prometheus and Alertmanager against a hub with two controllers, and checks the messages that a webhook
+// receives. The rules are the chart's, and the routes are those of the monitoring guide. Both run ten times faster.
+package alerts_test
+
+import (
+	"os"
+	"testing"
+	"time"
+
+	"github.com/rancher/fleet/e2e/stage"
+)
+
+// waitTimeout limits a wait. An alert is pending for 90 seconds, and a failed scrape on a busy machine restarts that.
+const waitTimeout = 10 * time.Minute
+
+func TestMain(m *testing.M) { os.Exit(stage.MainWithTimeout(m, waitTimeout)) }
