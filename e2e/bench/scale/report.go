@@ -124,9 +124,16 @@ const (
 	updateTime        = "a new version of one bundle Ready everywhere, s"
 	updatedDeployment = "updated BundleDeployment"
 	updateConflicts   = "conflicts per " + updatedDeployment
+	updateInClusters  = "the new version also Ready in every Cluster's status, s"
+	updateRatio       = "time of the update, relative to one new bundle"
+	idleClusterMinute = "idle cluster and minute"
 )
 
 func (r Run) rolloutTime() string { return fmt.Sprintf("%d bundles Ready everywhere, s", r.Bundles) }
+
+func rolloutRatio(smallest Run) string {
+	return fmt.Sprintf("time of the new bundles for each cluster, relative to %d clusters", smallest.Clusters)
+}
 
 type figure struct {
 	name   string
@@ -172,8 +179,8 @@ func (r Run) updateFigures(update Phase) []figure {
 	secondsPerNewBundle := r.Phases[Deploy].Reached / float64(r.Bundles)
 	figures := []figure{
 		{updateTime, update.Reached, nil},
-		{"the new version also Ready in every Cluster's status, s", update.Seconds, nil},
-		{"time of the update, relative to one new bundle", update.Reached / secondsPerNewBundle, r.updateBudget()},
+		{updateInClusters, update.Seconds, nil},
+		{updateRatio, update.Reached / secondsPerNewBundle, r.updateBudget()},
 	}
 	if update.Responses != nil {
 		figures = append(figures, figure{updateConflicts, float64(update.Conflicts) / float64(r.Clusters), nil})
@@ -194,6 +201,14 @@ func (r Run) updateBudget() *bench.Budget {
 	return bench.AtMost(1.5)
 }
 
+// exitsBudget does not apply to an overload, in which the controller may lose its Lease.
+func (r Run) exitsBudget() *bench.Budget {
+	if r.APIServerCores > 0 {
+		return nil
+	}
+	return bench.AtMost(0)
+}
+
 func (r Run) idleRequestsBudget() *bench.Budget {
 	if !r.hasLargeHubSettings() {
 		return nil
@@ -209,15 +224,22 @@ func (r Run) rolloutBudget(smallest Run) *bench.Budget {
 	switch {
 	case r.Clusters == 7000 && smallest.Clusters == 1000:
 		return bench.AtMost(20)
-	case r.Clusters == 10_000 && smallest.Clusters == 1000:
-		return bench.AtMost(10 * 2.5)
-	case r.Clusters == 4000 && smallest.Clusters == 1000 && r.hasLargeHubSettings():
-		return bench.AtMost(4 * 1.5)
 	case hasSeveralWorkspaces || r.HeartbeatSeconds > simulated.HeartbeatInterval.Seconds():
 		return nil
 	}
 	// Four times as many clusters may take 6.5 times as long.
 	return bench.AtMost(6.5 / 4 * float64(r.Clusters) / float64(smallest.Clusters))
+}
+
+// rolloutRatioBudget is how many times as long for each cluster a rollout may take with the settings for a large hub.
+func (r Run) rolloutRatioBudget(smallest Run) *bench.Budget {
+	switch {
+	case smallest.Clusters == 1000 && r.Clusters == 4000:
+		return bench.AtMost(1.5)
+	case smallest.Clusters == 1000 && r.Clusters == 10_000:
+		return bench.AtMost(2.5)
+	}
+	return nil
 }
 
 func (r Run) cpuShare(label, process string) figure {
@@ -235,7 +257,7 @@ func (r Run) totals() []figure {
 	figures := []figure{
 		{offlineClusters, float64(r.Offline), bench.AtMost(0)},
 		{redeployments, float64(r.Redeployed), bench.AtMost(0)},
-		{controllerExits, float64(r.ControllerExits), nil},
+		{controllerExits, float64(r.ControllerExits), r.exitsBudget()},
 		{controllerMemory, r.PeakMB(bench.ProcessController), bench.AtMost(1100)},
 		{"API server peak memory, MB", r.PeakMB(bench.ProcessAPIServer), nil},
 		{"etcd peak memory, MB", r.PeakMB(bench.ProcessEtcd), nil},
@@ -294,6 +316,9 @@ func (r Run) ratios(phase string, smallest Run) (figures []figure) {
 	switch phase {
 	case Deploy:
 		add("time until the bundles are Ready"+relative, func(r Run) float64 { return r.Phases[Deploy].Reached }, r.rolloutBudget(smallest))
+		if r.hasLargeHubSettings() {
+			add(rolloutRatio(smallest), func(r Run) float64 { return r.Phases[Deploy].Reached / float64(r.Clusters) }, r.rolloutRatioBudget(smallest))
+		}
 		add("requests per BundleDeployment"+relative, func(r Run) float64 { return r.netWork(Deploy).Requests / r.deployments() }, bench.AtMost(1.1))
 		add("controller allocations per BundleDeployment"+relative, func(r Run) float64 { return r.netWork(Deploy).ControllerKiB / r.deployments() }, bench.AtMost(1.4))
 	case APIServerRestart:

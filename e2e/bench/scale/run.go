@@ -169,16 +169,17 @@ func (m *measurement) measure(ctx context.Context, name string, run func(context
 	return runErr
 }
 
-// counted returns a phase that also stores the hub's counters. Neither the API server nor the controller may restart during it.
+// counted returns a phase that also stores the hub's counters. The API server must not restart during it.
 func (m *measurement) counted(run func(context.Context, *Phase) error) func(context.Context, *Phase) error {
 	return func(ctx context.Context, phase *Phase) error {
+		exitsBefore := m.run.ControllerExits
 		// Reading the counters is work too, which the difference between two readings shows.
-		first, err := m.hub.Counters(ctx)
+		first, err := m.readCounters(ctx)
 		if err != nil {
 			return err
 		}
 		firstAt := time.Now()
-		before, err := m.hub.Counters(ctx)
+		before, err := m.readCounters(ctx)
 		if err != nil {
 			return err
 		}
@@ -186,7 +187,7 @@ func (m *measurement) counted(run func(context.Context, *Phase) error) func(cont
 		if err := run(ctx, phase); err != nil {
 			return err
 		}
-		after, err := m.hub.Counters(ctx)
+		after, err := m.readCounters(ctx)
 		if err != nil {
 			return err
 		}
@@ -194,8 +195,21 @@ func (m *measurement) counted(run func(context.Context, *Phase) error) func(cont
 		// The requests between two readings come from other clients, and can outnumber those of a short phase.
 		reading.Requests = 0
 		phase.Work = &Work{Counters: after.Minus(1, before).Minus(1, reading), Seconds: (time.Since(began) - readingTime).Seconds()}
+		phase.Work.ControllerRestarted = m.run.ControllerExits > exitsBefore
 		return nil
 	}
+}
+
+// readCounters retries, so that a controller that has just exited does not fail the run.
+func (m *measurement) readCounters(ctx context.Context) (bench.Counters, error) {
+	var counters bench.Counters
+	err := m.await(ctx, "readings of the counters have succeeded", 1, func() (_ int, err error) {
+		if counters, err = m.hub.Counters(ctx); err != nil {
+			return 0, err
+		}
+		return 1, nil
+	})
+	return counters, err
 }
 
 // await polls count until it returns want. Errors are retried, because the hub may be overloaded or restarting.

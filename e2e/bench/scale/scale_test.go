@@ -132,6 +132,52 @@ func TestUpdateIsComparedWithOneNewBundle(t *testing.T) {
 	require.InDelta(t, 30, values["10 clusters: controller allocations per updated BundleDeployment, KiB"], 1e-9)
 }
 
+func TestALargeHubReportsEachOfItsTargets(t *testing.T) {
+	// Each cluster causes 0.6 idle requests a minute, and the update takes 1.25 times as long as one new bundle.
+	runOf := func(clusters int, rolloutSeconds float64) Run {
+		run := rolloutOf(clusters, rolloutSeconds, bench.Counters{})
+		run.WorkspaceSize, run.HeartbeatSeconds, run.WatchCheckSeconds = 1000, 180, 240
+		run.Phases[Idle] = Phase{Seconds: 300, Work: &Work{Counters: bench.Counters{Requests: 3 * float64(clusters)}, Seconds: 300}}
+		run.Phases[Update] = Phase{Reached: rolloutSeconds / 4}
+		return run
+	}
+	const ratio = "time of the new bundles for each cluster, relative to 1000 clusters"
+	for clusters, ratioBudget := range map[int]float64{4000: 1.5, 10_000: 2.5} {
+		report := Report{Runs: []Run{runOf(1000, 100), runOf(clusters, 0.14*float64(clusters))}}
+		budgets := map[string]*bench.Budget{}
+		for _, result := range report.Results() {
+			budgets[result.Name] = result.Budget
+		}
+		var table strings.Builder
+		report.WriteTable(&table)
+		for name, want := range map[string]struct {
+			cells  string
+			budget float64
+		}{
+			"requests per idle cluster and minute": {"0.600 | 0.600", 0.7},
+			ratio:                                  {" | 1.40", ratioBudget},
+			updateRatio:                            {"1.25 | 1.25", 1.5},
+			offlineClusters:                        {"0 | 0", 0},
+			redeployments:                          {"0 | 0", 0},
+			controllerExits:                        {"0 | 0", 0},
+		} {
+			require.Contains(t, table.String(), "| "+name+" | "+want.cells+" |")
+			require.Equal(t, bench.AtMost(want.budget), budgets[report.Runs[1].size()+": "+name], name)
+		}
+	}
+}
+
+func TestAllocationsOfARestartedControllerAreLeftOut(t *testing.T) {
+	for _, phase := range []string{Deploy, Idle} {
+		large := rolloutOf(40, 1, bench.Counters{Requests: 800, ControllerKiB: 50})
+		large.Phases[phase].Work.ControllerRestarted = true
+		values := valuesOf(rolloutOf(10, 1, bench.Counters{ControllerKiB: 1000}), large)
+		require.InDelta(t, 4, values["40 clusters: requests per BundleDeployment"], 1e-9)
+		require.NotContains(t, values, "40 clusters: controller allocations per BundleDeployment, KiB")
+		require.NotContains(t, values, "40 clusters: controller allocations per BundleDeployment, relative to 10 clusters")
+	}
+}
+
 func TestIdleLoadIsSubtractedOnlyIfMeasured(t *testing.T) {
 	phase := func(cpu float64) Phase {
 		return Phase{Seconds: 10, Use: map[string]bench.Usage{bench.ProcessController: {CPU: cpu}}}

@@ -8,12 +8,19 @@ import (
 )
 
 // tableRows selects the figures of the results page. The command prints all, and the JSON file has their sources.
-func (r Run) tableRows() []string {
-	return []string{
-		joinRate, r.rolloutTime(), "requests per BundleDeployment", "controller allocations per BundleDeployment, KiB", repeatedCreates,
-		updateTime, "requests per " + updatedDeployment, updateConflicts, "controller allocations per " + updatedDeployment + ", KiB",
+func (r Report) tableRows() []string {
+	smallest, largest := r.Runs[0], r.Runs[len(r.Runs)-1]
+	rows := []string{
+		joinRate, smallest.rolloutTime(), "requests per BundleDeployment", "controller allocations per BundleDeployment, KiB", repeatedCreates,
+		updateTime, updateInClusters,
+		"requests per " + updatedDeployment, updateConflicts, "controller allocations per " + updatedDeployment + ", KiB",
 		apiServerRecovery, gatewayRecovery, offlineClusters, redeployments, controllerExits, controllerMemory,
 	}
+	// These have targets only with the settings for a large hub.
+	if largest.hasLargeHubSettings() {
+		rows = append(rows, "requests per "+idleClusterMinute, rolloutRatio(smallest), updateRatio)
+	}
+	return rows
 }
 
 // WriteTable writes one column for each size. It leaves out a row that no run has measured.
@@ -33,7 +40,7 @@ func (r Report) WriteTable(out io.Writer) {
 		}
 	}
 	bench.TableHeader(out, header...)
-	for _, name := range r.Runs[0].tableRows() {
+	for _, name := range r.tableRows() {
 		if cells[name] != nil {
 			bench.Row(out, slices.Insert(cells[name], 0, name)...)
 		}

@@ -10,6 +10,8 @@ import (
 type Work struct {
 	bench.Counters
 	Seconds float64 `json:"seconds"`
+	// ControllerRestarted means that ControllerKiB is unknown, because the new process counts from zero.
+	ControllerRestarted bool `json:"controllerRestarted,omitempty"`
 }
 
 // netWork subtracts the idle load from the work of a phase. It is zero unless both were counted.
@@ -22,7 +24,16 @@ func (r Run) netWork(phase string) bench.Counters {
 	if phase == Join {
 		idlePeriods /= 2 // on average, half of the agents have joined
 	}
-	return work.Minus(idlePeriods, idle.Counters)
+	net := work.Minus(idlePeriods, idle.Counters)
+	if !r.knowsControllerAllocations(phase) {
+		net.ControllerKiB = 0
+	}
+	return net
+}
+
+// knowsControllerAllocations needs the work of the phase and of the phase Idle.
+func (r Run) knowsControllerAllocations(phase string) bool {
+	return !r.Phases[phase].Work.ControllerRestarted && !r.Phases[Idle].Work.ControllerRestarted
 }
 
 // workFigures are the requests and allocations for one unit of a phase's work.
@@ -33,11 +44,14 @@ func (r Run) workFigures(phase string) []figure {
 	}
 	work, clusters := r.netWork(phase), float64(r.Clusters)
 	per := func(unit string, count float64) []figure {
-		return []figure{
+		figures := []figure{
 			{"requests per " + unit, work.Requests / count, nil},
 			{"API server allocations per " + unit + ", KiB", work.APIServerKiB / count, nil},
-			{"controller allocations per " + unit + ", KiB", work.ControllerKiB / count, nil},
 		}
+		if r.knowsControllerAllocations(phase) {
+			figures = append(figures, figure{"controller allocations per " + unit + ", KiB", work.ControllerKiB / count, nil})
+		}
+		return figures
 	}
 	switch phase {
 	case Join:
@@ -48,10 +62,13 @@ func (r Run) workFigures(phase string) []figure {
 		return per(updatedDeployment, clusters)
 	case Idle:
 		work = idle.Counters
-		figures := per("idle cluster and minute", clusters*idle.Seconds/60)
+		figures := per(idleClusterMinute, clusters*idle.Seconds/60)
 		figures[0].budget = r.idleRequestsBudget()
 		return figures
 	case Relabel:
+		if !r.knowsControllerAllocations(phase) {
+			return nil
+		}
 		return []figure{{"controller allocations per unused label, KiB", max(work.ControllerKiB, 0) / relabels, nil}}
 	case Relist:
 		return []figure{{"API server allocations per reconnection, KiB", r.reconnectionKiB(), nil}}
