@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rancher/wrangler/v3/pkg/genericcondition"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
@@ -104,7 +105,28 @@ func (in *input) needsBuild() bool {
 	return in.poll.Commit != "" && in.build == nil && !in.mustCompare && (!in.attempted() || in.last.err != nil && !in.now.Before(in.last.retryAt))
 }
 
-func (in *input) pollProblem() *problem { return problemOf(reasonPollingFailed, in.poll.Err) }
+func (in *input) pollProblem() *problem {
+	if in.poll.Commit == "" && in.poll.Err == nil {
+		return storedPollProblem(in.repo)
+	}
+	return problemOf(reasonPollingFailed, in.poll.Err)
+}
+
+// storedPollProblem returns the failed poll that stalls a GitRepo. It stays while a lookup is pending, so that a restart reports no
+// recovery. It ends if a user changes the spec or requests a sync, because the user then waits for the new result.
+func storedPollProblem(repo *fleet.GitRepo) *problem {
+	isCurrent := repo.Status.ObservedGeneration == repo.Generation && repo.Status.ObservedSyncRequest == repo.Annotations[resync.RequestedAnnotation]
+	stalled := conditions.GetCondition(repo.Status.Conditions, conditionStalled)
+	polling := conditions.GetCondition(repo.Status.Conditions, conditionPolling)
+	if !isCurrent || stalled == nil || polling == nil {
+		return nil
+	}
+	isCausedByPoll := stalled.Reason == polling.Reason && stalled.Message == polling.Message
+	if stalled.Status != corev1.ConditionTrue || !isCausedByPoll {
+		return nil
+	}
+	return &problem{stalled.Reason, stalled.Message}
+}
 
 // syncProblem stays during a retry, so that retries cause no status writes.
 func (in *input) syncProblem() *problem {
