@@ -145,6 +145,26 @@ func TestACrashLoopFiresOnceAndStays(t *testing.T) {
 	}
 }
 
+// The hub comes back just as the container restarts, so neither it nor the last four minutes have the problem.
+func TestACrashLoopSurvivesAGapThatEndsWithARestart(t *testing.T) {
+	const gapEnd, problemEnd, length = 30 * time.Minute, 40 * time.Minute, 45 * time.Minute
+	rules := shippedRules(t)
+	alert := alertSeries{Alert: "FleetWorkloadsNotReady", Labels: map[string]string{"severity": "warning", "workspace": "shop", "name": "web"}}
+	for _, interval := range scrapeIntervals {
+		for _, gap := range []time.Duration{time.Minute, 2 * time.Minute, 3 * time.Minute, 4 * time.Minute} {
+			t.Run(fmt.Sprint(interval, " with a gap of ", gap), func(t *testing.T) {
+				s := newScrapes(interval, length, leaders{"first": {{0, gapEnd - gap - interval}}, "second": {{gapEnd, always}}})
+				s.add(unreadyWorkload, []period{{0, gapEnd - time.Second}, {gapEnd + 80*time.Second, problemEnd}}, "1", "")
+				for at := 10 * time.Minute; at <= problemEnd; at += interval {
+					s.expect(at, firingAlerts, alert.firing())
+				}
+				s.expect(problemEnd+maxResolvingTime, firingAlerts)
+				s.run(t, rules)
+			})
+		}
+	}
+}
+
 // A rollout or scaling that meets its deadline, and a cluster that has never connected, have no series in fleet_problems. The tests
 // of pkg/controllers/telemetry check that. These are the slower cases, which do.
 func TestOrdinaryEventsStaySilent(t *testing.T) {

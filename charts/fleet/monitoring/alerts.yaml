@@ -231,11 +231,12 @@ groups:
             At least {{ $value }} more Bundles in {{ $labels.workspace }} depend on a bundle that does not exist. Run fleet bundle list -n {{ $labels.workspace }}.
             {{- end }}
       # A container that crashes is ready between its restarts, so the first line also bridges gaps.
+      # For the same reason, the third line waits until a leader has reported for two minutes.
       - alert: FleetWorkloadsNotReady
         expr: |-
           max by (workspace, name) (max_over_time(fleet_problems{kind="Bundle", reason="WorkloadNotReady"}[3m]))
           or max by (workspace, name) (max_over_time(fleet_problems{kind="Bundle", reason="WorkloadNotReady"}[4m])) and on (workspace, name) ALERTS{alertname="FleetWorkloadsNotReady", alertstate="firing"}
-          or max by (workspace, name) (ALERTS{alertname="FleetWorkloadsNotReady", alertstate="firing"}) unless on () fleet_clusters
+          or max by (workspace, name) (ALERTS{alertname="FleetWorkloadsNotReady", alertstate="firing"}) unless on () (fleet_clusters and on () fleet_clusters offset 2m)
         for: 10m
         labels: {severity: warning}
         annotations:
