@@ -105,3 +105,20 @@ func TestAFailedDeploymentThatBecomesACrashLoopSendsOneMessage(t *testing.T) {
 	c.crash(20 * time.Second)
 	assert.Equal(t, []string{"Deployment failed: Bundle ns/web at c1"}, c.sent)
 }
+
+func TestACrashLoopDoesNotJoinTheRecoveryOfAnotherBundle(t *testing.T) {
+	l := newTimeline()
+	l.set(kindBundle, "crashing", "WorkloadNotReady@c1")
+	l.set(kindBundle, "fixed", "WorkloadNotReady@c1")
+	require.Len(t, l.pass(time.Minute), 1)
+
+	l.set(kindBundle, "fixed")
+	var sent []string
+	for range 20 {
+		l.set(kindBundle, "crashing")
+		sent = append(sent, l.pass(20*time.Second)...)
+		l.set(kindBundle, "crashing", "progressing")
+		sent = append(sent, l.pass(10*time.Second)...)
+	}
+	assert.Equal(t, []string{"Recovered: Bundle ns/fixed"}, sent)
+}

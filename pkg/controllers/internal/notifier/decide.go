@@ -74,6 +74,18 @@ type record struct {
 	unready bool
 }
 
+// confirmationTime is how long a Bundle must stay ready on a revision before it has recovered. A container that crashes can be
+// ready between its restarts, also with a new version.
+func (r record) confirmationTime(revision string) time.Duration {
+	switch {
+	case !r.unready && r.reason != problem.ReasonWorkloadNotReady:
+		return 0
+	case r.revision == revision:
+		return restartSettle
+	}
+	return slowSettle
+}
+
 // topic identifies the changes that share a message.
 type topic struct {
 	kind, class, group, revision string
@@ -104,6 +116,8 @@ type tracker struct {
 	batches  map[topic]*batch
 	// tried are the changes that could not be sent since the last retry was due. They join no batch, which they might fail too.
 	tried sets.Set[change]
+	// readySince has the reported workloads that are ready now, and when that began.
+	readySince map[item]time.Time
 }
 
 func newTracker(stored []fleet.ReportedProblem) *tracker {
@@ -173,11 +187,11 @@ func (t *tracker) noteUnready(it item, p problem.Problem) {
 
 func (t *tracker) findRecoveries(objects map[ref]object, heartbeat time.Duration, now time.Time, open map[item]bool) {
 	progressing := map[string]bool{}
+	readySince := map[item]time.Time{}
 	for it, r := range t.reported {
 		o, exists := objects[it.ref]
 		to, quiet := topic{kind: it.kind, class: it.class, group: cmp.Or(o.group, r.group), recovery: true}, settle
 		failing := func(p problem.Problem) bool { return p.Reason != problem.ReasonWaitingForApproval }
-		wasUnready := exists && (r.unready || r.reason == problem.ReasonWorkloadNotReady)
 		switch {
 		case open[it]:
 			continue
@@ -192,16 +206,19 @@ func (t *tracker) findRecoveries(objects map[ref]object, heartbeat time.Duration
 			continue
 		case it.kind == kindCluster:
 			quiet += heartbeat
-		case wasUnready && r.revision == o.revision:
-			quiet = restartSettle // a container that crashes can be ready between restarts
-		case wasUnready:
-			quiet = slowSettle // the new version may crash too
+		case exists && r.confirmationTime(o.revision) > 0:
+			readySince[it] = cmp.Or(t.readySince[it], now)
+			if now.Sub(readySince[it]) < r.confirmationTime(o.revision) {
+				progressing[o.group] = true
+				continue
+			}
 		}
 		if it.kind == kindBundle {
 			to.class = ""
 		}
 		t.add(to, change{it, problem.Problem{Reason: r.reason, Revision: o.revision, Message: cmp.Or(o.recovered, "it was deleted")}, o.uid}, quiet, now)
 	}
+	t.readySince = readySince
 	for to, b := range t.batches {
 		b.held = to.recovery && to.kind == kindBundle && progressing[to.group]
 	}
