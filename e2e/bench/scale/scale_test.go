@@ -178,6 +178,14 @@ func TestAllocationsOfARestartedControllerAreLeftOut(t *testing.T) {
 	}
 }
 
+func TestWorkBelowTheIdleLoadIsLeftOut(t *testing.T) {
+	run := rolloutOf(40, 1, bench.Counters{Requests: 800, APIServerKiB: 50})
+	run.Phases[Idle].Work.APIServerKiB = 1e9
+	values := valuesOf(run)
+	require.Contains(t, values, "40 clusters: requests per BundleDeployment")
+	require.NotContains(t, values, "40 clusters: API server allocations per BundleDeployment, KiB")
+}
+
 func TestIdleLoadIsSubtractedOnlyIfMeasured(t *testing.T) {
 	phase := func(cpu float64) Phase {
 		return Phase{Seconds: 10, Use: map[string]bench.Usage{bench.ProcessController: {CPU: cpu}}}

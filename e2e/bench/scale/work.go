@@ -51,7 +51,8 @@ func (r Run) workFigures(phase string) []figure {
 		if r.knowsControllerAllocations(phase) {
 			figures = append(figures, figure{"controller allocations per " + unit + ", KiB", work.ControllerKiB / count, nil})
 		}
-		return figures
+		// An overloaded hub can still be busy in the phase Idle, so that too much is subtracted.
+		return slices.DeleteFunc(figures, func(f figure) bool { return f.value < 0 })
 	}
 	switch phase {
 	case Join:
