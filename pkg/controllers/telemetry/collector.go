@@ -6,9 +6,12 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/internal/status/bdstatus"
+	"github.com/rancher/fleet/pkg/internal/status/problem"
 	"github.com/rancher/fleet/pkg/kube"
 )
 
@@ -72,11 +75,23 @@ func (c *collector) current() []prometheus.Metric {
 
 func (c *collector) count(now time.Time) census {
 	out := newCensus()
-	each(c.clusters, func(cluster *fleet.Cluster) { out.addCluster(cluster, now) })
+	// A lookup in an informer's store would allocate a key and take a lock for each BundleDeployment.
+	clusters := map[types.NamespacedName]*fleet.Cluster{}
+	bundles := map[types.NamespacedName]*fleet.Bundle{}
+	each(c.clusters, func(cluster *fleet.Cluster) {
+		clusters[types.NamespacedName{Namespace: cluster.Namespace, Name: cluster.Name}] = cluster
+		out.addCluster(cluster, now)
+	})
 	each(c.requests, out.addRequest)
 	each(c.tokens, out.addToken)
-	each(c.bundles, out.addBundle)
-	each(c.deployments, func(bd *fleet.BundleDeployment) { out.addDeployment(bd, targetOf(bd, c.bundles, c.clusters, now)) })
+	each(c.bundles, func(bundle *fleet.Bundle) {
+		bundles[types.NamespacedName{Namespace: bundle.Namespace, Name: bundle.Name}] = bundle
+		out.addBundle(bundle)
+	})
+	each(c.deployments, func(bd *fleet.BundleDeployment) {
+		bundle := bundles[types.NamespacedName{Namespace: bd.Labels[fleet.BundleNamespaceLabel], Name: bd.Name}]
+		out.addDeployment(bd, bdstatus.Target{Bundle: bundle, Cluster: clusters[problem.ClusterOf(bd)], Now: now})
+	})
 	each(c.gitRepos, out.problems.addGitRepo)
 	each(c.helmOps, out.problems.addHelmOp)
 	each(c.restrictions, out.pauses.add)
