@@ -11,7 +11,8 @@ import (
 var (
 	// helmCommand ends with its line or code span, or where the shell starts a comment or another command.
 	helmCommand = regexp.MustCompile("\\bhelm (?:[^\n`;|& ]| +[^\n`;|& #])*")
-	remoteChart = regexp.MustCompile(`oci://\S+/fleet(-crd|-agent)?(["'\s]|$)`)
+	// remoteChart also matches the placeholder in a chart's notes, which users replace with their registry's address.
+	remoteChart = regexp.MustCompile(`oci://\S+/fleet(-crd|-agent)?(["'\s]|$)|<chart[ >]`)
 	versionFlag = regexp.MustCompile(`\s--version(=|\s+)[^\s-]`)
 )
 
@@ -45,6 +46,9 @@ func TestUnversionedHelmCommandsAreFound(t *testing.T) {
 		"helm pull oci://example.com/fleet && helm pull oci://example.com/fleet --version 1": 1,
 		"helm pull oci://example.com/fleet --version -n system":                              1,
 		"helm pull oci://example.com/fleet\nhelm pull oci://example.com/fleet-crd":           2,
+		"helm upgrade fleet <chart> --reuse-values":                                          1,
+		"helm install fleet-agent <chart fleet-agent>":                                       1,
+		"helm upgrade fleet <chart> --version {{ .Chart.Version }}":                          0,
 		"helm install fleet oci://$REGISTRY/charts/fleet \\\n  --version ${VERSION#v}":       0,
 		"helm pull --version=1 oci://example.com/fleet":                                      0,
 		"helm pull oci://example.com/fleet:0.8.0-dev":                                        0,
