@@ -48,8 +48,13 @@ resource "helm_release" "agent" {
     yamlencode({ clientID = var.name }),
   ]
 
-  # After the join, the hub manages the agent. A Helm upgrade would offer it the used token again.
   lifecycle {
+    # After the join, the hub manages the agent. A Helm upgrade would offer it the used token again.
     ignore_changes = all
+
+    precondition {
+      condition     = var.chart_version != null || !startswith(var.chart, "oci://")
+      error_message = "Set chart_version to the hub's version. Without it, Helm skips prereleases and may install an older agent."
+    }
   }
 }

@@ -38,7 +38,7 @@ variable "chart" {
 }
 
 variable "chart_version" {
-  description = "Version of that chart. Use the hub's."
+  description = "Version of that chart. Use the hub's. It is required for a chart in a registry."
   type        = string
   default     = null
 }

@@ -24,8 +24,7 @@ func TestOpenTofuExample(t *testing.T) {
 	e.RunNode(t, e.edge)
 	dir, home, kubeconfig := t.TempDir(), t.TempDir(), e.kubeconfig(t)
 	require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join(e.Root, "examples", "opentofu"))))
-	tofu := func(args ...string) string {
-		t.Helper()
+	tryTofu := func(args ...string) (string, error) {
 		command := exec.CommandContext(stage.Context(t), filepath.Join(prefix, "bin", "tofu"), append(args, "-no-color")...)
 		command.Dir = dir
 		command.Env = []string{
@@ -33,14 +32,23 @@ func TestOpenTofuExample(t *testing.T) {
 			"TF_VAR_chart=" + filepath.Join(e.Root, "charts", "fleet-agent"),
 		}
 		out, err := command.CombinedOutput()
+		return string(out), err
+	}
+	tofu := func(args ...string) string {
+		t.Helper()
+		out, err := tryTofu(args...)
 		require.NoError(t, err, "tofu %v:\n%s", args, out)
-		return string(out)
+		return out
 	}
 	// conda-forge stores the providers under the host name of Terraform's registry. With -plugin-dir, nothing is downloaded.
 	plugins := t.TempDir()
 	require.NoError(t, os.CopyFS(filepath.Join(plugins, "registry.opentofu.org"), os.DirFS(filepath.Join(prefix, "plugins", "registry.terraform.io"))))
 	tofu("init", "-plugin-dir", plugins)
 	tofu("fmt", "-check")
+	unversioned, err := tryTofu("plan", "-var", "chart=oci://127.0.0.1/charts/fleet-agent")
+	require.Error(t, err)
+	assert.Contains(t, unversioned, "Set chart_version to the hub's version")
+
 	awaitManagedAgent := func() *fleet.Cluster {
 		t.Helper()
 		c, err := e.AwaitCluster(stage.Context(t), workspace, "edge-1", "the agent's bundle to be ready", func(c *fleet.Cluster) bool {
