@@ -48,12 +48,13 @@ jobs:
           path: .lab/bin
           key: lab-full-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('e2e/kube/**') }}
       - uses: mamba-org/setup-micromamba@v2
-      - run: sudo apt-get update -q && sudo apt-get install -y -q prometheus haproxy
+      - run: sudo apt-get update -q && sudo apt-get install -y -q prometheus prometheus-alertmanager haproxy
       - name: Allow the user namespaces that Chromium's sandbox needs
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/full "$PART"
         env:
           PART: ${{ matrix.part }}
+          FLEET_TEST_SUITES: 2 # each starts its own control planes, and a runner may have only 8 GB
       - if: failure()
         uses: actions/upload-artifact@v4
         with:

@@ -61,9 +61,9 @@ jobs:
             .lab/bin/kine*
             .lab/bin/kube-*
           key: lab-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('e2e/kube/**') }}-${{ strategy.job-index }}
-      # .ci/install-tools needs micromamba for Helm 4, and root for Prometheus and haproxy. Without them, their tests are skipped.
+      # .ci/install-tools needs micromamba for Helm 4, and root for Prometheus, Alertmanager and haproxy. Without them, their tests are skipped.
       - uses: mamba-org/setup-micromamba@v2
-      - run: sudo apt-get update -q && sudo apt-get install -y -q prometheus haproxy
+      - run: sudo apt-get update -q && sudo apt-get install -y -q prometheus prometheus-alertmanager haproxy
       - name: Allow the user namespaces that Chromium's sandbox needs
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/all "$TIER"
