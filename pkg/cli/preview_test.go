@@ -36,6 +36,8 @@ func TestPreviewCommandsExitCodesAndFormats(t *testing.T) {
 		{"validate edited --strict -o json", 1, `"severity": "warning"`, ""},
 		{"validate broken -o github", 1, "::error file=broken/cm.yaml", ""},
 		{"validate -o markdown", 2, "", "one of text, json, github"},
+		{"validate --disable nope", 2, "", `no warning named "nope"`},
+		{"validate --kube-version abc", 2, "", `--kube-version "abc"`},
 		{"render same", 0, "kind: ConfigMap", ""},
 		{"render same --cluster default -o json", 0, `"kind": "List"`, ""},
 		{"render same broken", 1, "", "broken/cm.yaml"},

@@ -281,6 +281,16 @@ func TestGitReposInTheRepository(t *testing.T) {
 			files:   merged(appIn("web", "{}"), appIn("old", "helm: ["), files{"repo.yaml": repoManifest("shop", "paths: [web], "+all)}),
 			request: Request{Paths: []string{"old"}}, want: []string{`^old/fleet.yaml.*: error: `},
 		},
+		"name of no GitRepo": {
+			files:   merged(appIn("web", "{}"), files{"repo.yaml": repoManifest("shop", "paths: [web], "+all)}),
+			request: Request{Name: "shpo"}, want: []string{`^repo.yaml: note: none of .*ws/shop.*--name`},
+		},
+		"workspace of no GitRepo": {
+			files:   merged(appIn("web", "{}"), files{"repo.yaml": repoManifest("shop", "paths: [web], "+all)}),
+			request: Request{Namespace: "other"}, want: []string{`^repo.yaml: note: none of .*ws/shop.* -n`},
+		},
+		"name of one GitRepo":     {files: siblings, request: Request{Name: "shop", Namespace: "ws"}},
+		"name without a manifest": {files: appIn("web", "{}"), request: Request{Name: "store"}},
 		"mistake in the GitRepo": {
 			files: merged(appIn("web", "{}"), files{".fleet/repo.yaml": repoManifest("shop", "paths: [web], branches: x, "+all)}),
 			want:  []string{`^.fleet/repo.yaml:7: error: GitRepo shop: unknown field "spec.branches"`},

@@ -53,6 +53,9 @@ func (p *Preview) readCRDs() error {
 			return fmt.Errorf("--crds %s: found no %s of apiextensions.k8s.io/v1 in a .yaml, .yml or .json file: pass the output of kubectl get crd -o yaml", name, crdKind)
 		}
 		for _, object := range found {
+			if findings := objectcheck.CheckSchemas(object.Unstructured); len(findings) > 0 {
+				return fmt.Errorf("--crds %s: %s: %s %s: %s", name, object.file, crdKind, object.GetName(), findings[0].Message)
+			}
 			p.namedCRDs.add(object.Unstructured)
 		}
 	}

@@ -138,16 +138,20 @@ func (v *inspection) repositoryFile(location origin.Location) string {
 	return v.head.repositoryFile(v.d.bundle, v.d, location.File)
 }
 
-// blameValue finds the Helm value that a template has copied into a field.
-func (v *inspection) blameValue(object *unstructured.Unstructured, field yamlfield.Path, location origin.Location) (valuePosition, bool) {
+// blameValue finds the Helm value that a template has copied into a field. With aboutKey, the field's key must be part of that value.
+func (v *inspection) blameValue(object *unstructured.Unstructured, field yamlfield.Path, location origin.Location, aboutKey bool) (valuePosition, bool) {
 	rendered, exists := yamlfield.Value(object.Object, field)
 	_, isMap := rendered.(map[string]any)
 	_, isList := rendered.([]any)
 	for _, printed := range location.Printed {
 		// toYaml prints a whole structure, of which the field is a part.
 		for start := range len(field) + 1 {
+			hasKey := start < len(field)
+			if aboutKey && !hasKey {
+				continue
+			}
 			position, found := v.head.findValue(v.d, slices.Concat(printed, field[start:]))
-			if exists && found && (position.Equals(rendered) || (isMap || isList) && start < len(field)) {
+			if exists && found && (position.Equals(rendered) || (isMap || isList) && hasKey) {
 				return position, true
 			}
 		}
@@ -171,7 +175,7 @@ func (v *inspection) report(object *unstructured.Unstructured, finding objectche
 	problem.object = keyOf(object)
 	// Quotes belong in the template, if the user can edit that.
 	if finding.Class != objectcheck.NeedsQuotes || v.repositoryFile(location) == "" {
-		if position, found := v.blameValue(object, field, location); found {
+		if position, found := v.blameValue(object, field, location, finding.Class == objectcheck.UnknownField); found {
 			problem.File, problem.Line = position.file, position.line
 		}
 	}

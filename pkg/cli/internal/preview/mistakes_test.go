@@ -173,6 +173,18 @@ func TestPositions(t *testing.T) {
 			files: chartWith(workload("resources: {{- toYaml .Values.resources | nindent 10 }}"), "fleet.yaml", "helm:\n  values:\n    resources:\n      limits: {memory: 1GB}\n"),
 			want:  []string{`^fleet.yaml:4: error: .*use 1Gi`},
 		},
+		"misspelled key before a value": {
+			files: chartWith(configMap("a", "1")+"imutable: {{ .Values.frozen }}\n", "values.yaml", "frozen: true\n"),
+			want:  []string{`^templates/t.yaml:7: error: .*unknown field "imutable"`},
+		},
+		"misspelled key before a structure": {
+			files: chartWith(workload("resource: {{- toYaml .Values.resources | nindent 10 }}"), "values.yaml", "resources: {limits: {cpu: 1}}\n"),
+			want:  []string{`^templates/t.yaml:16: error: .*unknown field`},
+		},
+		"misspelled key in a structure": {
+			files: chartWith(workload("resources: {{- toYaml .Values.resources | nindent 10 }}"), "values.yaml", "resources:\n  limit: {cpu: 1}\n"),
+			want:  []string{`^values.yaml:2: error: .*unknown field`},
+		},
 		"values file": {
 			files: chartWith(configMap("a", "1"), "fleet.yaml", "helm:\n  chart: .\n  valuesFiles: [big.yaml]\n", "big.yaml", "# big\nsize: two\n", "values.schema.json", `{"properties": {"size": {"type": "integer"}}}`),
 			want:  []string{`^big.yaml:2: error: .*want integer`},

@@ -32,7 +32,7 @@ func (v *inspection) lintObject(object *unstructured.Unstructured) (problems []P
 		for _, finding := range findings {
 			location := v.index().Locate(object, finding.Field)
 			problem := v.problemAt(location, Warning, keyOf(object).String()+": "+finding.Message).warning(check)
-			position, isValue := v.blameValue(object, finding.Field, location)
+			position, isValue := v.blameValue(object, finding.Field, location, false)
 			if isValue {
 				problem.File, problem.Line = position.file, position.line
 			}

@@ -18,6 +18,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/bundlereader"
+	"github.com/rancher/fleet/pkg/cli/internal/exit"
 	"github.com/rancher/fleet/pkg/cli/internal/hub"
 	"github.com/rancher/fleet/pkg/cli/internal/localgit"
 	"github.com/rancher/fleet/pkg/cli/internal/preview/dryrun"
@@ -96,11 +97,11 @@ func (p *Preview) Close() (err error) {
 func (p *Preview) load(ctx context.Context) (err error) {
 	if version := p.request.KubeVersion; version != "" {
 		if _, err := chartutil.ParseKubeVersion(version); err != nil {
-			return fmt.Errorf("--kube-version %.40q: %w", version, err)
+			return exit.Usagef("--kube-version %.40q: %w", version, err)
 		}
 	}
 	if err := validateCheckNames(p.request.Disabled); err != nil {
-		return fmt.Errorf("--disable: %w", err)
+		return exit.Usagef("--disable: %w", err)
 	}
 	if err := p.readCRDs(); err != nil {
 		return err

@@ -40,13 +40,34 @@ func TestFilesThatAreSearched(t *testing.T) {
 		"GitRepo for envsubst":     hidden(repoManifest("${NAME}", "paths: [app]")),
 		"broken GitRepo in bundle": {files: files{"repo.yaml": repoManifest("shop", "paths: app")}, want: []string{`^repo.yaml:7: error: `}},
 	})
+	withoutType := strings.Replace(gadgetCRD, "min: {type: integer}", "min: {}", 1)
 	for want, crds := range map[string]files{
-		"--crds crds: b.yaml: YAML parse error": {"crds/a.yaml": gadgetCRD, "crds/b.yaml": gadgetCRD + "- ["},
-		"found no CustomResourceDefinition":     {"crds/a.yaml": strings.Replace(gadgetCRD, "k8s.io/v1", "k8s.io/v1beta1", 1)},
+		"--crds crds: a.yaml: CustomResourceDefinition gadgets.tools.example: spec.versions[0].served": {
+			"crds/a.yaml": strings.Replace(gadgetCRD, "served: true", "served: always", 1),
+		},
+		"properties[min].type is not valid in a structural schema": {"crds/a.yaml": withoutType},
+		"--crds crds: b.yaml: YAML parse error":                    {"crds/a.yaml": gadgetCRD, "crds/b.yaml": gadgetCRD + "- ["},
+		"found no CustomResourceDefinition":                        {"crds/a.yaml": strings.Replace(gadgetCRD, "k8s.io/v1", "k8s.io/v1beta1", 1)},
 	} {
 		_, err := Load(t.Context(), Request{Dir: folder(t, crds), CRDs: []string{"crds"}})
 		assert.ErrorContains(t, err, want)
 	}
+
+	// An export or a project's folder of CRDs can have these beside the CRD that matters.
+	beside := func(other string) repoCase {
+		return repoCase{
+			files:   files{"../crds/a.yaml": gadgetCRD, "../crds/b.yaml": strings.ReplaceAll(other, "adget", "izmo"), "m.yaml": gadget("min: few")},
+			request: Request{CRDs: []string{"../crds"}}, want: []string{`^m.yaml:5: error: `},
+		}
+	}
+	runValidations(t, map[string]repoCase{
+		"field of a newer Kubernetes": beside(gadgetCRD + "  future: true\n"),
+		"CRD created through v1beta1": beside(withoutType + "  preserveUnknownFields: true\n"),
+		"copy for v1beta1":            beside(strings.Replace(withoutType, "k8s.io/v1", "k8s.io/v1beta1", 1)),
+		"version that is not served":  beside(gadgetCRD + "  - {name: v0, served: false}\n"),
+		"kustomize patch": beside("apiVersion: apiextensions.k8s.io/v1\nkind: CustomResourceDefinition\nmetadata: {name: gadgets.tools.example}\n" +
+			"spec: {versions: [{name: v1, served: true}]}\n"),
+	})
 }
 
 // checkReaders passes a text to everything that reads settings, GitRepo manifests and CRDs.

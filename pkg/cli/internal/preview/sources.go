@@ -112,6 +112,7 @@ func (p *Preview) discover(s *state) (sources []*repoSource) {
 			p.reportIgnoredGitRepo(s, file.name, file.err)
 		}
 	}
+	var otherWorkspaces []*repoSource
 	for _, found := range manifests {
 		repo, err := decodeGitRepo(found)
 		url, _, _ := unstructured.NestedString(found.Object, "spec", "repo")
@@ -124,9 +125,14 @@ func (p *Preview) discover(s *state) (sources []*repoSource) {
 		}
 		repo.Namespace = cmp.Or(repo.Namespace, s.namespace)
 		isKnown := slices.ContainsFunc(sources, func(src *repoSource) bool { return src.name == repo.Name && src.namespace == repo.Namespace })
+		isInOtherWorkspace := repo.Namespace != s.namespace && (p.request.Namespace != "" || len(s.clusters) > 0)
+		isDeploying := deploysRepository(repo, remotes, filepath.Base(p.tree.root), s.files)
 		switch {
-		case isKnown, repo.Namespace != s.namespace && (p.request.Namespace != "" || len(s.clusters) > 0):
-		case deploysRepository(repo, remotes, filepath.Base(p.tree.root), s.files):
+		case isKnown:
+		case isInOtherWorkspace && isDeploying:
+			otherWorkspaces = append(otherWorkspaces, &repoSource{name: repo.Name, namespace: repo.Namespace, file: found.file})
+		case isInOtherWorkspace:
+		case isDeploying:
 			isRequested := func(dir string) bool {
 				return slices.ContainsFunc(p.tree.paths, func(path string) bool { return overlaps(path, dir) || overlaps(dir, path) })
 			}
@@ -136,10 +142,28 @@ func (p *Preview) discover(s *state) (sources []*repoSource) {
 			s.otherRepos = append(s.otherRepos, repo)
 		}
 	}
-	if p.request.Name != "" && !slices.ContainsFunc(sources, func(src *repoSource) bool { return src.name == p.request.Name }) {
+	isSelected := func(src *repoSource) bool { return p.request.Name == "" || src.name == p.request.Name }
+	if !slices.ContainsFunc(sources, isSelected) {
+		s.reportUnselected(append(sources, otherWorkspaces...))
 		return nil
 	}
 	return sources
+}
+
+// reportUnselected names the GitRepos that the user may have meant. It is only a note, because --name may also name a GitRepo
+// that has no manifest in the repository.
+func (s *state) reportUnselected(found []*repoSource) {
+	if len(found) == 0 {
+		return
+	}
+	var names []string
+	for _, src := range found {
+		names = append(names, src.namespace+"/"+src.name)
+	}
+	s.problems = append(s.problems, Problem{
+		Severity: Note, File: found[0].file, isIgnoredGitRepo: true,
+		Message: fmt.Sprintf("none of the repository's GitRepos (%s) is selected, so paths and targets are guessed; check --name and -n", listed(names)),
+	})
 }
 
 var (

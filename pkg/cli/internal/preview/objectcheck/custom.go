@@ -62,6 +62,28 @@ func NewCRD(object *unstructured.Unstructured) *CRD {
 	})}
 }
 
+// CheckSchemas returns the mistakes that keep a CRD from validating its objects. Unlike Check, it accepts all that a cluster may
+// export, and a patch of a CRD.
+func CheckSchemas(object *unstructured.Unstructured) []Finding {
+	if named := NewCRD(object); named == nil || named.Kind.Kind == "" {
+		return nil
+	}
+	var crd apiextensionsv1.CustomResourceDefinition
+	if runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &crd) != nil {
+		return slices.DeleteFunc(decode(object.Object, &crd), func(f Finding) bool { return f.Class == UnknownField })
+	}
+	if crd.Spec.PreserveUnknownFields { // it was created through v1beta1, which did not require a schema
+		return nil
+	}
+	c := &checker{}
+	for i, version := range crd.Spec.Versions {
+		if version.Served {
+			c.checkSchema(item("spec.versions", i)+".schema.openAPIV3Schema", version)
+		}
+	}
+	return c.findings
+}
+
 func toStructural(version apiextensionsv1.CustomResourceDefinitionVersion) (*apiextensions.JSONSchemaProps, *structuralschema.Structural, error) {
 	props := &apiextensions.JSONSchemaProps{}
 	if err := apiextensionsv1.Convert_v1_JSONSchemaProps_To_apiextensions_JSONSchemaProps(version.Schema.OpenAPIV3Schema, props, nil); err != nil {
