@@ -117,7 +117,7 @@ func (o Options) tlsConfig() (*tls.Config, error) {
 		return nil, errors.New("the CA bundle contains no PEM certificate: correct or remove it")
 	}
 	if invalid(proxyCA) {
-		return nil, errors.New(envProxyCA + " contains no PEM certificate: correct the chart value proxyCACert")
+		return nil, errors.New(envProxyCA + " contains no PEM certificate: put the certificate itself, not a path, into that variable or the chart value proxyCACert")
 	}
 	return config, nil
 }
