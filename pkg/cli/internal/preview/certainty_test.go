@@ -318,6 +318,18 @@ func TestGitReposInTheRepository(t *testing.T) {
 	})
 }
 
+func TestDiffNamesUnselectedGitReposOnlyIfNeitherSideHasTheName(t *testing.T) {
+	before := merged(appIn("web", "{}"), appIn("db", "{}"), files{"shop.yaml": repoManifest("shop", "paths: [web]"), "store.yaml": repoManifest("store", "paths: [db]")})
+	dir := changed(t, before, files{"store.yaml": ""})
+	for name, wantsNote := range map[string]bool{"store": false, "typo": true} {
+		t.Run(name, func(t *testing.T) {
+			report, err := load(t, Request{Dir: dir, Base: "HEAD", Name: name}).Diff(t.Context())
+			require.NoError(t, err)
+			assert.Equal(t, wantsNote, strings.Contains(report.Text(), "none of the repository's GitRepos"), report.Text())
+		})
+	}
+}
+
 func TestRemoteDecidesWhichGitReposAreOwn(t *testing.T) {
 	repo := gittest.Repo{Dir: changed(t, merged(appIn("web", "{}"), files{"repo.yaml": repoManifest("store", "paths: [web]")}), nil)}
 	assert.Contains(t, load(t, Request{Dir: repo.Dir}).head.bundles, "store-web")

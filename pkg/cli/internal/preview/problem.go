@@ -40,7 +40,7 @@ type Problem struct {
 	inSibling bool
 	// isCycle is set if it is a cycle of dependsOn.
 	isCycle bool
-	// isIgnoredGitRepo is set if it is about a GitRepo manifest that could not be read.
+	// isIgnoredGitRepo is set if it is about a GitRepo manifest that could not be read, or was not selected.
 	isIgnoredGitRepo bool
 }
 

@@ -66,7 +66,7 @@ func TestFilesThatAreSearched(t *testing.T) {
 		"copy for v1beta1":            beside(strings.Replace(withoutType, "k8s.io/v1", "k8s.io/v1beta1", 1)),
 		"version that is not served":  beside(gadgetCRD + "  - {name: v0, served: false}\n"),
 		"kustomize patch": beside("apiVersion: apiextensions.k8s.io/v1\nkind: CustomResourceDefinition\nmetadata: {name: gadgets.tools.example}\n" +
-			"spec: {versions: [{name: v1, served: true}]}\n"),
+			"spec: {names: {kind: Gadget}, versions: [{name: v1, served: true}]}\n"),
 	})
 }
 

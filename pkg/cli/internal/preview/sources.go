@@ -70,14 +70,21 @@ func (p *Preview) planSources(head, base *state) {
 	if base != nil {
 		sides = append(sides, base)
 	}
-	var discovered []*repoSource
+	var discovered, unselected []*repoSource
 	for _, s := range sides {
 		if s.repo != nil {
 			s.sources = s.givenSources()
 			continue
 		}
-		s.sources = p.discover(s)
-		discovered = append(discovered, s.sources...)
+		selected, others := p.discover(s)
+		s.sources = selected
+		discovered = append(discovered, selected...)
+		if s == head {
+			unselected = others
+		}
+	}
+	if len(discovered) == 0 && len(unselected) > 0 {
+		head.reportUnselected(unselected)
 	}
 	if base != nil && len(base.sources) == 0 {
 		// A change that adds the first manifests describes GitRepos that may well exist.
@@ -103,8 +110,8 @@ func (s *state) givenSources() []*repoSource {
 	return sources
 }
 
-// discover returns the GitRepos in a repository that deploy it.
-func (p *Preview) discover(s *state) (sources []*repoSource) {
+// discover returns the GitRepos in a repository that deploy it. If the request selects none of them, it returns them as unselected.
+func (p *Preview) discover(s *state) (sources, unselected []*repoSource) {
 	remotes := localgit.RemoteURLs(p.tree.root)
 	manifests, invalid := s.listing().gitRepos()
 	for _, file := range invalid {
@@ -112,7 +119,6 @@ func (p *Preview) discover(s *state) (sources []*repoSource) {
 			p.reportIgnoredGitRepo(s, file.name, file.err)
 		}
 	}
-	var otherWorkspaces []*repoSource
 	for _, found := range manifests {
 		repo, err := decodeGitRepo(found)
 		url, _, _ := unstructured.NestedString(found.Object, "spec", "repo")
@@ -130,7 +136,7 @@ func (p *Preview) discover(s *state) (sources []*repoSource) {
 		switch {
 		case isKnown:
 		case isInOtherWorkspace && isDeploying:
-			otherWorkspaces = append(otherWorkspaces, &repoSource{name: repo.Name, namespace: repo.Namespace, file: found.file})
+			unselected = append(unselected, &repoSource{name: repo.Name, namespace: repo.Namespace, file: found.file})
 		case isInOtherWorkspace:
 		case isDeploying:
 			isRequested := func(dir string) bool {
@@ -144,25 +150,22 @@ func (p *Preview) discover(s *state) (sources []*repoSource) {
 	}
 	isSelected := func(src *repoSource) bool { return p.request.Name == "" || src.name == p.request.Name }
 	if !slices.ContainsFunc(sources, isSelected) {
-		s.reportUnselected(append(sources, otherWorkspaces...))
-		return nil
+		return nil, append(unselected, sources...)
 	}
-	return sources
+	return sources, nil
 }
 
 // reportUnselected names the GitRepos that the user may have meant. It is only a note, because --name may also name a GitRepo
 // that has no manifest in the repository.
 func (s *state) reportUnselected(found []*repoSource) {
-	if len(found) == 0 {
-		return
-	}
 	var names []string
 	for _, src := range found {
 		names = append(names, src.namespace+"/"+src.name)
 	}
 	s.problems = append(s.problems, Problem{
 		Severity: Note, File: found[0].file, isIgnoredGitRepo: true,
-		Message: fmt.Sprintf("none of the repository's GitRepos (%s) is selected, so paths and targets are guessed; check --name and -n", listed(names)),
+		Message: fmt.Sprintf("none of the repository's GitRepos (%s) is selected, so paths and targets are guessed; check --name, -n and the namespace of the Clusters in -f",
+			listed(names)),
 	})
 }
 
