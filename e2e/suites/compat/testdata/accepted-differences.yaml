@@ -46,10 +46,10 @@
   patterns:
   - 'validate -o json: exit code was "0", and is "1"'
   - 'validate -o json: output.0.(bundles|clusters) was "\d+", and is "\d+"'
-  - 'validate -o json: output.0.problems had 2 items, and has 1'
+  - 'validate -o json: output.0.problems had 5 items, and has 1'
   reason: >-
     Since 0.4.0, validate follows the GitRepo manifests in the repository. That of the SOPS example has nothing to deploy until you
-    encrypt its Secret. Select a GitRepo with -f.
+    encrypt its Secret. Select a GitRepo with -f. That release scans all folders instead, and warns about each file of the OpenTofu example.
 
 - releases: [0.3.0]
   subject: corpus
