@@ -141,8 +141,12 @@ func (v *inspection) repositoryFile(location origin.Location) string {
 // blameValue finds the Helm value that a template has copied into a field. With aboutKey, the field's key must be part of that value.
 func (v *inspection) blameValue(object *unstructured.Unstructured, field yamlfield.Path, location origin.Location, aboutKey bool) (valuePosition, bool) {
 	rendered, exists := yamlfield.Value(object.Object, field)
+	if !exists {
+		return valuePosition{}, false
+	}
 	_, isMap := rendered.(map[string]any)
 	_, isList := rendered.([]any)
+	isStructure := isMap || isList
 	for _, printed := range location.Printed {
 		// toYaml prints a whole structure, of which the field is a part.
 		for start := range len(field) + 1 {
@@ -151,7 +155,8 @@ func (v *inspection) blameValue(object *unstructured.Unstructured, field yamlfie
 				continue
 			}
 			position, found := v.head.findValue(v.d, slices.Concat(printed, field[start:]))
-			if exists && found && (position.Equals(rendered) || (isMap || isList) && hasKey) {
+			isNestedStructure := isStructure && hasKey
+			if found && (isNestedStructure || position.Equals(rendered)) {
 				return position, true
 			}
 		}

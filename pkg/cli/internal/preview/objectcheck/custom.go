@@ -65,7 +65,9 @@ func NewCRD(object *unstructured.Unstructured) *CRD {
 // CheckSchemas returns the mistakes that keep a CRD from validating its objects. Unlike Check, it accepts all that a cluster may
 // export, and a patch of a CRD.
 func CheckSchemas(object *unstructured.Unstructured) []Finding {
-	if named := NewCRD(object); named == nil || named.Kind.Group == "" || named.Kind.Kind == "" {
+	named := NewCRD(object)
+	definesKind := named != nil && named.Kind.Group != "" && named.Kind.Kind != ""
+	if !definesKind {
 		return nil
 	}
 	var crd apiextensionsv1.CustomResourceDefinition
