@@ -221,7 +221,12 @@ func showsRepeatedCrash(container corev1.ContainerStatus) bool {
 		return waiting.Reason == reasonCrashLoop
 	}
 	exit, previous := container.State.Terminated, container.LastTerminationState.Terminated
-	return exit != nil && previous != nil && !WasInterrupted(previous) && runTime(previous) < shortRun && runTime(exit) < recoveryTimeAfter(previous)
+	if exit == nil || previous == nil {
+		return false
+	}
+	hadCrashedEarly := !WasInterrupted(previous) && runTime(previous) < shortRun
+	hadRecovered := runTime(exit) >= recoveryTimeAfter(previous)
+	return hadCrashedEarly && !hadRecovered
 }
 
 // advance returns false once the crash can be forgotten.
