@@ -1243,6 +1243,11 @@ spec:
                         that Pod.
                       maxLength: 256
                       type: string
+                    shortCause:
+                      description: The cause in a few words, for lists, such as "cannot
+                        pull example.com/app:2". Only a BundleDeployment has it.
+                      maxLength: 512
+                      type: string
                     summary:
                       description: The resource's state and the reason for it.
                       properties:
@@ -1395,6 +1400,20 @@ spec:
                       when it released the version.
                     format: int64
                     type: integer
+                type: object
+              shortError:
+                description: The error of the Deployed or Installed condition in a
+                  few words, for lists.
+                properties:
+                  cause:
+                    description: The cause, such as "cannot pull example.com/app:2".
+                    maxLength: 512
+                    type: string
+                  messageHash:
+                    description: A hash of the condition's message. The cause is ignored
+                      if that differs, as after a downgrade of the agent.
+                    maxLength: 64
+                    type: string
                 type: object
               syncGeneration:
                 description: The forceSyncGeneration that was last applied.

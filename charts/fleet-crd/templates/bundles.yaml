@@ -1824,6 +1824,12 @@ spec:
                                         message of the summary describes that Pod.
                                       maxLength: 256
                                       type: string
+                                    shortCause:
+                                      description: The cause in a few words, for lists,
+                                        such as "cannot pull example.com/app:2". Only
+                                        a BundleDeployment has it.
+                                      maxLength: 512
+                                      type: string
                                     summary:
                                       description: The resource's state and the reason
                                         for it.
@@ -1856,6 +1862,10 @@ spec:
                               reason:
                                 description: Why it is not ready, as one word for
                                   programs, such as ApplyError, PodError or MissingDependency.
+                                type: string
+                              shortCause:
+                                description: The cause of problemMessage in a few
+                                  words, if the agent reports it.
                                 type: string
                               unlisted:
                                 description: How many others have the same state and
@@ -2025,6 +2035,12 @@ spec:
                                   summary describes that Pod.
                                 maxLength: 256
                                 type: string
+                              shortCause:
+                                description: The cause in a few words, for lists,
+                                  such as "cannot pull example.com/app:2". Only a
+                                  BundleDeployment has it.
+                                maxLength: 512
+                                type: string
                               summary:
                                 description: The resource's state and the reason for
                                   it.
@@ -2057,6 +2073,10 @@ spec:
                         reason:
                           description: Why it is not ready, as one word for programs,
                             such as ApplyError, PodError or MissingDependency.
+                          type: string
+                        shortCause:
+                          description: The cause of problemMessage in a few words,
+                            if the agent reports it.
                           type: string
                         unlisted:
                           description: How many others have the same state and reasons,
@@ -2386,6 +2406,12 @@ spec:
                                   summary describes that Pod.
                                 maxLength: 256
                                 type: string
+                              shortCause:
+                                description: The cause in a few words, for lists,
+                                  such as "cannot pull example.com/app:2". Only a
+                                  BundleDeployment has it.
+                                maxLength: 512
+                                type: string
                               summary:
                                 description: The resource's state and the reason for
                                   it.
@@ -2418,6 +2444,10 @@ spec:
                         reason:
                           description: Why it is not ready, as one word for programs,
                             such as ApplyError, PodError or MissingDependency.
+                          type: string
+                        shortCause:
+                          description: The cause of problemMessage in a few words,
+                            if the agent reports it.
                           type: string
                         unlisted:
                           description: How many others have the same state and reasons,

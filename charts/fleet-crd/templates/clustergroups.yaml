@@ -306,6 +306,12 @@ spec:
                                   summary describes that Pod.
                                 maxLength: 256
                                 type: string
+                              shortCause:
+                                description: The cause in a few words, for lists,
+                                  such as "cannot pull example.com/app:2". Only a
+                                  BundleDeployment has it.
+                                maxLength: 512
+                                type: string
                               summary:
                                 description: The resource's state and the reason for
                                   it.
@@ -338,6 +344,10 @@ spec:
                         reason:
                           description: Why it is not ready, as one word for programs,
                             such as ApplyError, PodError or MissingDependency.
+                          type: string
+                        shortCause:
+                          description: The cause of problemMessage in a few words,
+                            if the agent reports it.
                           type: string
                         unlisted:
                           description: How many others have the same state and reasons,

@@ -1539,6 +1539,10 @@ spec:
                   error:
                     description: The message is an error.
                     type: boolean
+                  headline:
+                    description: 'The message as lists show it: the cause, the cluster,
+                      and what was rolled back. Empty if there is no shorter form.'
+                    type: string
                   health:
                     description: The most urgent state of the bundles on the clusters
                       that have joined, if it differs from the worst state.
@@ -1857,6 +1861,12 @@ spec:
                                   summary describes that Pod.
                                 maxLength: 256
                                 type: string
+                              shortCause:
+                                description: The cause in a few words, for lists,
+                                  such as "cannot pull example.com/app:2". Only a
+                                  BundleDeployment has it.
+                                maxLength: 512
+                                type: string
                               summary:
                                 description: The resource's state and the reason for
                                   it.
@@ -1889,6 +1899,10 @@ spec:
                         reason:
                           description: Why it is not ready, as one word for programs,
                             such as ApplyError, PodError or MissingDependency.
+                          type: string
+                        shortCause:
+                          description: The cause of problemMessage in a few words,
+                            if the agent reports it.
                           type: string
                         unlisted:
                           description: How many others have the same state and reasons,

@@ -123,6 +123,18 @@ type BundleDeploymentStatus struct {
 	CrashLog *CrashLog `json:"crashLog,omitempty"`
 	// The hub sets it when it reports that the resources stay unready. The agent removes it when they have recovered.
 	ReportedFailure *ReportedFailure `json:"reportedFailure,omitempty"`
+	// The error of the Deployed or Installed condition in a few words, for lists.
+	ShortError *ShortError `json:"shortError,omitempty"`
+}
+
+// ShortError is the cause of a failed deployment, without its context and advice.
+type ShortError struct {
+	// The cause, such as "cannot pull example.com/app:2".
+	// +kubebuilder:validation:MaxLength=512
+	Cause string `json:"cause,omitempty"`
+	// A hash of the condition's message. The cause is ignored if that differs, as after a downgrade of the agent.
+	// +kubebuilder:validation:MaxLength=64
+	MessageHash string `json:"messageHash,omitempty"`
 }
 
 // ReportedFailure keeps a failure reported through new versions, pauses and changes of progressDeadline.

@@ -61,4 +61,7 @@ type NonReadyStatus struct {
 	// Why a Pod of the resource is not ready, such as ImagePullBackOff. The last message of the summary describes that Pod.
 	// +kubebuilder:validation:MaxLength=256
 	PodReason string `json:"podReason,omitempty"`
+	// The cause in a few words, for lists, such as "cannot pull example.com/app:2". Only a BundleDeployment has it.
+	// +kubebuilder:validation:MaxLength=512
+	ShortCause string `json:"shortCause,omitempty"`
 }

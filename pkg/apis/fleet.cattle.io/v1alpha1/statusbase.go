@@ -40,6 +40,8 @@ type StatusDisplay struct {
 	UrgentState string `json:"urgentState,omitempty"`
 	// A description of the problem.
 	Message string `json:"message,omitempty"`
+	// The message as lists show it: the cause, the cluster, and what was rolled back. Empty if there is no shorter form.
+	Headline string `json:"headline,omitempty"`
 	// The message is an error.
 	Error bool `json:"error,omitempty"`
 }

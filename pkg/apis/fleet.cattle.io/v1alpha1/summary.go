@@ -40,6 +40,8 @@ type NonReadyResource struct {
 	ProblemReason string `json:"problemReason,omitempty"`
 	// A description of problemReason.
 	ProblemMessage string `json:"problemMessage,omitempty"`
+	// The cause of problemMessage in a few words, if the agent reports it.
+	ShortCause string `json:"shortCause,omitempty"`
 	// Why the newest version is not applied yet, such as Schedule, Dependency or WorkspacePause.
 	WaitReason string `json:"waitReason,omitempty"`
 	// A description of waitReason.
