@@ -28,8 +28,8 @@ type resourceState struct {
 func Resources(deployments []*fleet.BundleDeployment) (list []fleet.Resource) {
 	hasSeveralBundles := slices.ContainsFunc(deployments, func(bd *fleet.BundleDeployment) bool { return bd.Name != deployments[0].Name })
 	merged := map[resourceKey]*fleet.Resource{}
-	for _, bd := range deployments {
-		cluster := clusterOf(bd)
+	for _, group := range groupEqualReports(deployments) {
+		bd := group.report
 		for key, reported := range statesOf(bd) {
 			r := merged[key]
 			if r == nil {
@@ -41,7 +41,7 @@ func Resources(deployments []*fleet.BundleDeployment) (list []fleet.Resource) {
 			}
 			r.IncompleteState = r.IncompleteState || bd.Status.IncompleteState
 			clusters := clustersIn(&r.PerClusterState, reported.state)
-			*clusters = append(*clusters, cluster)
+			*clusters = append(*clusters, group.clusters...)
 			if slices.Index(resourceStates, reported.state) > slices.Index(resourceStates, r.State) {
 				r.State, r.Message = reported.state, shortened(reported.message, maxDetail)
 				r.Error, r.Transitioning = reported.failed, reported.transitioning
@@ -57,16 +57,57 @@ func Resources(deployments []*fleet.BundleDeployment) (list []fleet.Resource) {
 	return list
 }
 
-func statesOf(bd *fleet.BundleDeployment) map[resourceKey]resourceState {
-	unlisted := "Ready"
+// reportGroup has the clusters whose resources are in the same states as those of report.
+type reportGroup struct {
+	report   *fleet.BundleDeployment
+	clusters []string
+}
+
+// groupEqualReports combines neighbors, because most clusters of a large fleet report the same for a bundle.
+func groupEqualReports(deployments []*fleet.BundleDeployment) (groups []reportGroup) {
+	for i, bd := range deployments {
+		if i == 0 || !haveEqualStates(deployments[i-1], bd) {
+			groups = append(groups, reportGroup{report: bd})
+		}
+		last := &groups[len(groups)-1]
+		last.clusters = append(last.clusters, clusterOf(bd))
+	}
+	return groups
+}
+
+// haveEqualStates is false for reports that list problems, which are too rare to be worth comparing.
+func haveEqualStates(a, b *fleet.BundleDeployment) bool {
+	if listsProblems(a) || listsProblems(b) {
+		return false
+	}
+	if a.Status.IncompleteState != b.Status.IncompleteState || unlistedState(a) != unlistedState(b) {
+		return false
+	}
+	return slices.EqualFunc(a.Status.Resources, b.Status.Resources, func(x, y fleet.BundleDeploymentResource) bool {
+		x.CreatedAt = y.CreatedAt
+		return x == y
+	})
+}
+
+func listsProblems(bd *fleet.BundleDeployment) bool {
+	return len(bd.Status.NonReadyStatus) > 0 || len(bd.Status.ModifiedStatus) > 0
+}
+
+// unlistedState is the state of the resources for which a BundleDeployment lists no problem.
+func unlistedState(bd *fleet.BundleDeployment) string {
 	switch state := State(bd); {
 	case state == fleet.Pending:
-		unlisted = "Pending"
+		return "Pending"
 	case state == fleet.WaitApplied, state == fleet.ErrApplied:
-		unlisted = "WaitApplied"
+		return "WaitApplied"
 	case state != fleet.Ready && bd.Status.IncompleteState:
-		unlisted = "Unknown"
+		return "Unknown"
 	}
+	return "Ready"
+}
+
+func statesOf(bd *fleet.BundleDeployment) map[resourceKey]resourceState {
+	unlisted := unlistedState(bd)
 	states := make(map[resourceKey]resourceState, len(bd.Status.Resources))
 	for _, r := range bd.Status.Resources {
 		states[resourceKey{r.APIVersion, r.Kind, r.Namespace, r.Name}] = resourceState{state: unlisted}

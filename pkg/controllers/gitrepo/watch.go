@@ -3,6 +3,7 @@ package gitrepo
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -11,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
 	bundlerevision "github.com/rancher/fleet/pkg/internal/rollout/revision"
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/names"
@@ -21,6 +23,9 @@ const (
 	byRepo = "gitrepo"
 	// statusDelay batches the reports of many clusters into one status write.
 	statusDelay = 500 * time.Millisecond
+	// A reconcile visits every BundleDeployment, so a large GitRepo collects their reports for longer.
+	reportDelayPerDeployment = time.Millisecond
+	maxReportDelay           = 10 * time.Second
 )
 
 func (h *handler) watch() {
@@ -31,7 +36,9 @@ func (h *handler) watch() {
 		h.enqueueStatus(repoOfBundle(old), repoOfBundle(now))
 	}, h.Bundles)
 	kube.WatchChanges(h.ctx, handlerName+"-deployments", func(old, now *fleet.BundleDeployment) {
-		h.enqueueStatus(repoOfDeployment(old), repoOfDeployment(now))
+		for _, key := range slices.Concat(repoOfDeployment(old), repoOfDeployment(now)) {
+			h.enqueueReport(key)
+		}
 	}, h.Deployments)
 	kube.WatchChanges(h.ctx, handlerName+"-policies", func(old, now *fleet.Policy) {
 		h.enqueueNamespace(cmp.Or(now, old).Namespace)
@@ -76,6 +83,25 @@ func (h *handler) enqueueStatus(old, now []string) {
 	for _, key := range slices.Concat(old, now) {
 		h.enqueue(key, statusDelay)
 	}
+}
+
+func (h *handler) enqueueReport(key string) {
+	delay := statusDelay
+	namespace, name, _ := strings.Cut(key, "/")
+	if repo, err := h.GitRepos.Cache().Get(namespace, name); err == nil {
+		delay = reportDelay(&repo.Status)
+	}
+	h.enqueue(key, delay)
+}
+
+// reportDelay only postpones the counts and resources of a GitRepo that is not ready. A failure and the return of Ready also
+// change a Bundle, whose event waits for statusDelay.
+func reportDelay(status *fleet.GitRepoStatus) time.Duration {
+	if conditions.IsTrue(status.Conditions, conditionReady) {
+		return statusDelay
+	}
+	proportional := time.Duration(status.Summary.DesiredReady) * reportDelayPerDeployment
+	return min(max(proportional, statusDelay), maxReportDelay)
 }
 
 // repoOfBundle skips the Bundles of HelmOps, which can inherit the label from a GitRepo that deploys the HelmOp.
