@@ -44,7 +44,7 @@ func repoFiles(repo, charts, version int) gittest.Files {
 	return files
 }
 
-// chartStatuses returns the reports of a release whose last two workloads start one after the other.
+// chartStatuses returns the reports of a release. A large chart's last two workloads start one after the other.
 func chartStatuses(bd *fleet.BundleDeployment, ready fleet.BundleDeploymentStatus) []fleet.BundleDeploymentStatus {
 	if bd.Labels[fleet.RepoLabel] == "" { // the agent's own bundle
 		return []fleet.BundleDeploymentStatus{ready}
@@ -59,6 +59,9 @@ func chartStatuses(bd *fleet.BundleDeployment, ready fleet.BundleDeploymentStatu
 			APIVersion: "apps/v1", Kind: "Deployment", Namespace: bd.Spec.Options.DefaultNamespace,
 			Name: fmt.Sprintf("%s-generated-component-%03d", bd.Name, i), CreatedAt: bd.CreationTimestamp,
 		})
+	}
+	if size == medianChart {
+		return []fleet.BundleDeploymentStatus{withUnready(ready, 0, false)}
 	}
 	return []fleet.BundleDeploymentStatus{withUnready(ready, 2, false), withUnready(ready, 1, false), withUnready(ready, 0, false)}
 }
