@@ -103,6 +103,11 @@
   series: fleet_problems{kind="Bundle",level="Failing",name="template",reason="InvalidTarget",workspace="shop"}
   failing: "1"
 - alert: FleetBundlesRolledBack
+  labels: {severity: warning, workspace: shop, name: failed}
+  delay: 15m
+  series: fleet_problems{kind="Bundle",level="Failing",name="failed",reason="RolledBack",workspace="shop"}
+  failing: "1"
+- alert: FleetBundlesRolledBack
   labels: {severity: warning, workspace: shop, name: reverted}
   delay: 15m
   series: fleet_problems{kind="Bundle",level="NeedsDecision",name="reverted",reason="RolledBack",workspace="shop"}

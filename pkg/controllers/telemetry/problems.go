@@ -1,7 +1,6 @@
 package telemetry
 
 import (
-	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -43,6 +42,8 @@ var credentialReasons = map[string]string{
 type problemLabels struct {
 	workspace, kind, reason string
 	credential, of          string
+	// isAutomaticRollback selects the level, because a requested rollback has the same reason.
+	isAutomaticRollback bool
 }
 
 // problems has the objects behind those totals that the alerts are about.
@@ -64,9 +65,8 @@ func (p problems) series() (out []prometheus.Metric) {
 }
 
 func (l problemLabels) level() verdict.Level {
-	waitsForHub := l.kind == requestKind && (l.reason == unanswered || slices.Contains(requestWaits, l.reason))
-	if waitsForHub {
-		return verdict.LevelOf(registration.StateRegistering)
+	if l.isAutomaticRollback {
+		return verdict.LevelOf(fleet.BundleReasonRolloutFailed)
 	}
 	return verdict.LevelOf(l.reason)
 }
@@ -115,11 +115,13 @@ func (p problems) addRequest(request *fleet.ClusterRegistration, reason string) 
 }
 
 func (p problems) addBundle(b *fleet.Bundle, reason string) {
+	labels := problemLabels{workspace: b.Namespace, kind: bundleKind, reason: reason}
 	since := firstTransition(b.Status.Conditions, corev1.ConditionFalse, fleet.BundleConditionReady)
 	if reason == problem.ReasonRolledBack {
 		since = firstTransition(b.Status.Conditions, corev1.ConditionTrue, fleet.ConditionRolledBack)
+		labels.isAutomaticRollback = conditions.GetCondition(b.Status.Conditions, fleet.ConditionRolledBack).Reason == fleet.BundleReasonRolloutFailed
 	}
-	p.add(problemLabels{workspace: b.Namespace, kind: bundleKind, reason: reason}, b.Name, since)
+	p.add(labels, b.Name, since)
 }
 
 // addDeployment names the Bundle, so that a version that fails on many clusters is one problem. bundle may be nil.

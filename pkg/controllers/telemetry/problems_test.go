@@ -144,6 +144,7 @@ func TestEachProblemHasTheSeriesThatItsAlertSelects(t *testing.T) {
 	h.add(edge, connectedCluster("up"), template,
 		request("clone", isFalse(granted, reasonIdentityConflict)), request("unapproved", isFalse(granted, "WaitingForApproval")), request("new"),
 		namedBundle("refused", isFalse(ready, "PolicyViolation")), namedBundle("reverted", isTrue(ready, ""), isTrue(fleet.ConditionRolledBack, "")),
+		namedBundle("failed", isTrue(ready, ""), isTrue(fleet.ConditionRolledBack, fleet.BundleReasonRolloutFailed)),
 		namedBundle("crashing", since(isFalse(ready, ""), 0)), deploymentWith(t, "crashing", "up", startingStatus),
 		deploymentWith(t, "rejected", "edge", rejectedStatus), deploymentWith(t, "rejected", "up", rejectedStatus),
 		deploymentWith(t, "fleet-agent-edge", "edge", rejectedStatus),

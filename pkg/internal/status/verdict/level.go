@@ -3,12 +3,8 @@ package verdict
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
-
-	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
-	"github.com/rancher/fleet/pkg/internal/rollout/pause"
-	"github.com/rancher/fleet/pkg/internal/rollout/successor"
+	"sync"
 )
 
 // Level says how urgent a state is. A higher level is worse.
@@ -31,45 +27,31 @@ const (
 
 var levelNames = []string{"Idle", "Healthy", "Waiting", "NeedsDecision", "Unhealthy", "Failing"}
 
-// bundleWaits has the reasons of a Bundle's Ready condition that are not failures.
-var bundleWaits = map[string]Level{
-	"WaitingForValues": Waiting,
-	fleet.BundleDeploymentReasonWaitingForDependency: Waiting,
-	fleet.BundleReasonSoaking:                        Waiting,
-	fleet.BundleReasonWaitingForOtherRollouts:        Waiting,
-	successor.ReasonHandingOver:                      Waiting,
-	successor.ReasonWaitingForPrune:                  Waiting,
-	pause.ReasonWorkspacePaused:                      Waiting,
-	pause.ReasonRestorePaused:                        Waiting,
-	fleet.BundleReasonWaitingForApproval:             NeedsDecision,
-	fleet.BundleReasonClusterGroupMissing:            NeedsDecision,
-	fleet.BundleDeploymentReasonHeldAfterRestore:     NeedsDecision,
-}
-
-// otherStates has the states of bundles, sources, clusters, agents, stages, revisions and resources, by level.
-var otherStates = map[Level][]string{
-	Idle:          {"", NeverConnected, Deleting, "Revoked", "Unknown", "Not started", "Disabled", "Superseded", "Paused"},
-	Healthy:       {"Ready", "Connected", "Running", "UpToDate", "Done", "Passed"},
-	Waiting:       {"Pending", "WaitApplied", New, "Syncing", "Registering", "Waiting", "Upgrading", "Progressing"},
-	NeedsDecision: {"Modified", "OutOfSync", NoTargets, RolledBack, "Missing", "Orphaned", "Retained", "Leftover"},
-	Unhealthy:     {"NotReady", "Offline"},
-}
-
-// LevelOf returns the level of a state as it is displayed. A state that the table lacks is the reason of a failed condition.
-func LevelOf(state string) Level {
-	if level, isWait := bundleWaits[state]; isWait {
-		return level
-	}
-	for level := range Failing {
-		if slices.Contains(otherStates[level], state) {
-			return level
+// levels indexes levelTables on first use, which an agent does not pay for.
+var levels = sync.OnceValue(func() map[string]Level {
+	index := map[string]Level{}
+	for _, table := range levelTables {
+		for level, states := range table {
+			for _, state := range states {
+				index[state] = Level(level)
+			}
 		}
+	}
+	return index
+})
+
+// LevelOf returns the level of a state or reason. An unknown one, as from a later release or upstream Fleet, is Failing.
+func LevelOf(state string) Level {
+	if level, isKnown := levels()[state]; isKnown {
+		return level
 	}
 	return Failing
 }
 
-// BundleWaits returns the reasons of a Bundle's Ready condition that are not failures, sorted.
-func BundleWaits() []string { return slices.Sorted(maps.Keys(bundleWaits)) }
+// BundleWaits returns the reasons of a Bundle's Ready condition that name a wait, sorted.
+func BundleWaits() []string {
+	return slices.Sorted(slices.Values(slices.Concat(bundleLevels[Waiting], bundleLevels[NeedsDecision])))
+}
 
 // IsBundleFailure reports whether the reason of a Bundle's Ready condition names a failure. Without a reason, the condition only
 // summarizes the clusters.
