@@ -45,13 +45,13 @@ func TestBundleConfirmAcceptsOnlyTheSelection(t *testing.T) {
 		output   string
 		accepted []string
 	}{
-		"":                     {0, "fleet-default/app fleet-default/one commit 1111111111, chart 1.2.3 commit 2222222, revision 4", nil},
+		"":                     {0, "fleet-default/app fleet-default/one commit 11111111, chart 1.2.3 commit 2222222, revision 4", nil},
 		"-A":                   {0, "fleet-default/db fleet-default/two unknown commit 2222222, revision 4", nil},
 		"--selector=":          {0, "Nothing was confirmed", nil},
 		"--all --dry-run":      {0, "fleet-default/app: repeat the ?edit", nil},
 		"--all -n other":       {0, "held releases", nil},
 		"-n typo":              {0, "There is no namespace typo", nil},
-		"--all":                {0, "Cluster fleet-default/one: confirmed, replacing commit 1111111111", all},
+		"--all":                {0, "Cluster fleet-default/one: confirmed, replacing commit 11111111", all},
 		"--all -A -n other":    {0, "confirmed", all},
 		"app db app":           {0, "confirmed", all},
 		"-l tier=db":           {0, "confirmed, deploying commit 2222222", all[2:]},
@@ -126,7 +126,7 @@ func TestRollbackNamesHeldClusters(t *testing.T) {
 	})(h)
 	h.identify("jane", forbids("/bundlerevisions"))
 	assert.Contains(t, commandOutput(t, 0, "bundle rollback app --to 1 --dry-run"),
-		"keep what they run: commit 1111111111, chart 1.2.3 on fleet-default/one, fleet-default/two")
+		"keep what they run: commit 11111111, chart 1.2.3 on fleet-default/one, fleet-default/two")
 
 	h.identify("jane", forbids("/bundlerevisions", "/bundledeployments"))
 	assert.Contains(t, commandOutput(t, 0, "bundle rollback app --to 1 --dry-run"), "keep what they run; showing their versions needs permission")

@@ -105,7 +105,7 @@ func TestTheApproverSeesEachClusterAsAnAdministratorDoes(t *testing.T) {
 		}
 		answers = append(answers, states)
 		assert.Empty(t, e.Unknown)
-		assert.Contains(t, commandOutput(t, 0, "bundle explain till"), "and 6 more cluster(s) (2 NotReady, 2 Ready, 2 WaitApplied)")
+		assert.Contains(t, commandOutput(t, 0, "bundle explain till"), "and 6 more clusters (2 NotReady, 2 Ready, 2 WaitApplied)")
 		assert.Regexp(t, "till NotReady .*CrashLoopBackOff", commandOutput(t, 0, "bundle list --cluster shop-048"))
 	})
 	assert.Equal(t, answers[0], answers[1])

@@ -78,7 +78,7 @@ func TestAViewerSeesWhatTheBundleReports(t *testing.T) {
 		}
 	}
 	expect(map[string]string{
-		"bundle explain app":                 "app: Ready, 1/1 clusters ready.* fleet-default/one Ready applied .* commit 2222222222",
+		"bundle explain app":                 "app: Ready, 1/1 clusters ready.* fleet-default/one Ready applied .* commit 22222222",
 		"bundle resources app":               "ConfigMap settings Ready 1/1",
 		"bundle resources app --cluster one": "ConfigMap settings Ready 1/1",
 		"bundle list --cluster one":          "app Ready 22222222",

@@ -85,7 +85,7 @@ func TestResumeAfterARestoreListsWhatDiffers(t *testing.T) {
 	h.setRestoreState(names.DefaultSystemNamespace, automaticPause)
 	editApp(func(b *fleet.Bundle) { b.Spec.Targets = []fleet.BundleTarget{{ClusterName: "one"}} })(h)
 	h.put("Cluster", &fleet.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: "other", Name: "away"}})
-	assert.Contains(t, commandOutput(t, 0, "bundle confirm"), "once the hub is resumed: BUNDLE CLUSTER RUNNING fleet-default/app fleet-default/two commit 1111111111")
+	assert.Contains(t, commandOutput(t, 0, "bundle confirm"), "once the hub is resumed: BUNDLE CLUSTER RUNNING fleet-default/app fleet-default/two commit 11111111")
 
 	h.Intercept(h.answerResume)
 	out := commandOutput(t, 0, "resume --restore -o json")

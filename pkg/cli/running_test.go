@@ -49,7 +49,7 @@ func reports(kind, reason, message string, running *fleet.RunningVersion) func(*
 func TestExplainSeparatesWhatRuns(t *testing.T) {
 	for want, change := range map[string]func(*testHub){
 		"one NotReady released All - a fix":                     reports("Installed", "Error", "not installed: YAML parse error", nil),
-		"fleet-default/one commit 1111111111, chart 1.2.3":      reports("Installed", "Error", "not installed: YAML parse error", &earlierVersion),
+		"fleet-default/one commit 11111111, chart 1.2.3":        reports("Installed", "Error", "not installed: YAML parse error", &earlierVersion),
 		"one WaitApplied released All s-earlier hook Job/slow":  reports("Deployed", "Applying", "hook Job/slow", &earlierVersion),
 		"Bundle fleet-default/app: HeldAfterRestore, 0/1 clust": reports("Deployed", "HeldAfterRestore", "held", &earlierVersion),
 	} {
@@ -90,7 +90,7 @@ func TestBundleConfirm(t *testing.T) {
 	assert.Contains(t, commandOutput(t, 0, "bundle confirm app"), "No cluster holds")
 	reports("Deployed", "HeldAfterRestore", "held", &earlierVersion)(h)
 	assert.Contains(t, commandOutput(t, 1, "bundle confirm app --cluster one --cluster typo"), `"typo" does not hold it`)
-	assert.Contains(t, commandOutput(t, 0, "bundle confirm app --dry-run"), "would be confirmed, replacing commit 1111111111")
+	assert.Contains(t, commandOutput(t, 0, "bundle confirm app --dry-run"), "would be confirmed, replacing commit 11111111")
 	editApp(func(b *fleet.Bundle) { b.Spec.Resources[0].Content = "# new" })(h)
 	assert.Contains(t, commandOutput(t, 1, "bundle confirm app"), "does not have the bundle's current version")
 	assert.Empty(t, h.Writes())

@@ -153,5 +153,6 @@ func TestWarningsAreTheNewest(t *testing.T) {
 	}
 	got := Explain(f).Warnings
 	require.Len(t, got, maxWarnings)
+	assert.Equal(t, 9-maxWarnings, Explain(f).UnlistedWarnings)
 	assert.Equal(t, "i", got[0].Reason)
 }

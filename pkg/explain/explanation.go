@@ -35,11 +35,15 @@ type Explanation struct {
 	Expiries   []Expiry    `json:"expiries"`
 	Requests   []Request   `json:"requests"`
 	Warnings   []EventLine `json:"warnings"`
+	// UnlistedWarnings counts the older Events that Warnings leaves out.
+	UnlistedWarnings int `json:"unlistedWarnings,omitempty"`
 	// Leftovers are the retained volumes and leftover releases. UnlistedLeftovers counts those that the status has no room for.
 	Leftovers         []Leftover `json:"leftovers,omitempty"`
 	UnlistedLeftovers int        `json:"unlistedLeftovers,omitempty"`
 	// Bundles are not ready on the cluster, or are rolled back.
 	Bundles []BundleProblem `json:"bundles,omitempty"`
+	// WaitingElsewhere are the bundles that are ready on the cluster, but not on all others.
+	WaitingElsewhere []BundleProblem `json:"waitingElsewhere,omitempty"`
 	// Unknown is what could not be read, and why.
 	Unknown []string `json:"unknown"`
 
@@ -144,8 +148,9 @@ func Explain(f Facts) Explanation {
 	e := Explanation{
 		Workspace: f.Workspace, Name: f.Name, Exists: f.Cluster != nil, JoinedBy: v.joinedBy,
 		Steps: v.steps(), Identity: v.identity(), Expiries: v.expiries(),
-		Requests: v.pending(), Warnings: v.warnings(), Unknown: v.unknown(), Bundles: f.Bundles,
+		Requests: v.pending(), Unknown: v.unknown(), Bundles: f.Bundles, WaitingElsewhere: f.WaitingElsewhere,
 	}
+	e.Warnings, e.UnlistedWarnings = v.warnings()
 	if f.Cluster != nil {
 		e.Labels = f.Cluster.Labels
 		e.RemovalTime = utc(f.Cluster.Status.RemovalTime)

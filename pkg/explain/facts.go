@@ -35,6 +35,8 @@ type Facts struct {
 	Warnings Read[[]Warning]
 	// Bundles are the bundles with a problem, as far as they could be read.
 	Bundles []BundleProblem
+	// WaitingElsewhere are the bundles that are ready on the cluster, but not on all others.
+	WaitingElsewhere []BundleProblem
 }
 
 // Hub is how agents reach the hub.

@@ -14,7 +14,7 @@ import (
 const maxWarnings = 5
 
 // warnings are the newest events, those that still hold first. What is told of a request and of its Cluster is told once.
-func (v *view) warnings() []EventLine {
+func (v *view) warnings() (listed []EventLine, unlisted int) {
 	sorted := slices.SortedFunc(slices.Values(v.Warnings.Value), func(a, b Warning) int {
 		return cmp.Or(b.Time.Compare(a.Time.Time), cmp.Compare(a.Reason, b.Reason), cmp.Compare(a.About, b.About))
 	})
@@ -22,14 +22,15 @@ func (v *view) warnings() []EventLine {
 	for _, over := range []bool{false, true} {
 		for _, w := range sorted {
 			key := [2]string{w.Reason, w.Message}
-			if v.over(w) != over || told[key] || len(out) == maxWarnings {
+			if v.over(w) != over || told[key] {
 				continue
 			}
 			told[key] = true
 			out = append(out, EventLine{Time: w.Time, About: w.About, Reason: w.Reason, Message: w.Message, Over: over})
 		}
 	}
-	return out
+	listed = out[:min(len(out), maxWarnings)]
+	return listed, len(out) - len(listed)
 }
 
 // over reports whether the problem of an Event has ended. It is false if that is unknown.

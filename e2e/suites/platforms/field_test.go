@@ -257,7 +257,7 @@ func (f *field) confirmCommit(t *testing.T, commit string) {
 	args := []string{"bundle", "confirm", fieldBundle, "-n", stage.Workspace, "--kubeconfig", f.Hub.Kubeconfig()}
 	require.NoError(t, stage.AwaitEvery(stage.Context(t), time.Second, "two proposals of "+commit, func(ctx context.Context) (bool, string, error) {
 		out, err := exec.CommandContext(ctx, f.Binary(), append(args, "--dry-run")...).CombinedOutput()
-		return err == nil && strings.Count(string(out), "commit "+commit[:12]+", revision") == 2, string(out), nil
+		return err == nil && strings.Count(string(out), "commit "+commit[:8]+", revision") == 2, string(out), nil
 	}))
 	f.requireVersions(t, "2", "2")
 	require.NoError(t, runCommand(t, f.Hub.Kubeconfig(), f.Binary(), args...))

@@ -101,7 +101,7 @@ func (f *fixture) restoreDuringRollouts(t *testing.T) {
 
 	third := push("3")
 	for _, name := range []string{"app-rejected", "app-undone"} {
-		f.awaitOutput(t, "bundle confirm "+name+" --dry-run", "commit "+third[:12]+", revision")
+		f.awaitOutput(t, "bundle confirm "+name+" --dry-run", "commit "+third[:8]+", revision")
 		f.fleet(t, "bundle", "confirm", name)
 	}
 	awaitReady(third)

@@ -112,7 +112,7 @@ func (s *gitSource) awaitVersion(t *testing.T, version, what string, done func(*
 }
 
 // shown is how the CLI names a version.
-func (s *gitSource) shown(version string) string { return "commit " + s.commits[version][:12] }
+func (s *gitSource) shown(version string) string { return "commit " + s.commits[version][:8] }
 
 func (f *fixture) awaitStatus(t *testing.T, bundle, what string, done func(*fleet.BundleStatus) bool) {
 	t.Helper()

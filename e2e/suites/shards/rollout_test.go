@@ -138,7 +138,7 @@ func (f *fixture) approve(t *testing.T) {
 	f.awaitStaged(t, func(b *fleet.Bundle) bool {
 		return readyReason(b.Status.Conditions) == fleet.BundleReasonWaitingForApproval
 	})
-	require.Contains(t, f.fleet(t, "bundle", "explain", stagedBundle), `Rollout waiting: partition "production" needs approval`)
+	require.Contains(t, f.fleet(t, "bundle", "explain", stagedBundle), `partition "production" needs approval`)
 	out := f.fleet(t, "bundle", "approve", stagedBundle)
 	bundle := f.awaitStaged(t, func(b *fleet.Bundle) bool { return b.Status.History[0].Outcome == fleet.RevisionReady })
 	require.Contains(t, out, fmt.Sprintf(`for partition "production" approved by %s.`, bundle.Status.Rollout.Stages[1].ApprovedBy))

@@ -12,6 +12,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/internal/status/bdstatus"
 	"github.com/rancher/fleet/pkg/summary"
 )
 
@@ -71,7 +72,7 @@ func (f figures) into(s *fleet.ClusterGroupStatus, now time.Time) {
 		status, reason = metav1.ConditionFalse, "BundlesNotReady"
 	case len(f.notReady) > 0:
 		status, reason = metav1.ConditionFalse, "ClustersNotReady"
-		text = "not ready: " + strings.Join(named, ", ")
+		text = "not ready: " + bdstatus.AndMore(strings.Join(named, ", "), len(f.notReady)-len(named))
 	}
 	conditions.SetCondition(&s.Conditions, fleet.ClusterGroupConditionReady, status, reason, text, now)
 }

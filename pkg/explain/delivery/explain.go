@@ -71,6 +71,22 @@ func (l Look) newExplanation() Explanation {
 	}
 }
 
+// setNewestVersion prefers the history, which has the commit that changed the bundle. The label has the last one that was synced.
+func (e *Explanation) setNewestVersion(b *fleet.Bundle) {
+	e.Commit = b.Labels[fleet.CommitLabel]
+	if b.Spec.HelmOpOptions != nil && b.Spec.Helm != nil {
+		e.Commit = "" // a HelmOp can inherit the label
+		e.ChartVersion = b.Spec.Helm.Version
+	}
+	isRecorded := len(b.Status.History) > 0 && !e.Behind && b.Status.RefusedSummary == nil
+	if isRecorded {
+		newest := b.Status.History[0]
+		e.Revision = newest.Revision
+		e.Commit = cmp.Or(newest.Commit, e.Commit)
+		e.Subject = newest.Subject
+	}
+}
+
 // apiState returns the value of Explanation.State.
 func (l Look) apiState(counts fleet.BundleSummary) string {
 	isHeld := func(t target.Target) bool { return bdstatus.Held(l.places[t.Key()].Deployment) }
@@ -108,6 +124,8 @@ func (l Look) addVerdict(e *Explanation, counts fleet.BundleSummary) {
 	if isUnreported && verdict.LevelOf(e.State) >= e.Verdict.Level {
 		e.Verdict = e.Verdict.WithState(e.State, e.Problem)
 	}
+	e.setNewestVersion(l.stored())
+	e.Next = l.nextStep(e, counts)
 	neverConnected := map[string]int{}
 	for _, c := range e.Clusters {
 		if c.NeverConnected {

@@ -221,6 +221,8 @@ func (l Look) newCluster(cluster *fleet.Cluster, bd *fleet.BundleDeployment) Clu
 	var c Cluster
 	if cluster != nil {
 		c = Cluster{Workspace: cluster.Namespace, Name: cluster.Name, Namespace: cluster.Status.Namespace, Silent: isSilent(cluster)}
+		sendsNoReports := bdstatus.IsOffline(cluster) || !bdstatus.InService(cluster)
+		c.Offline = sendsNoReports && !bdstatus.NeverConnected(cluster)
 	}
 	c.CrashLog = l.crashLogOf(cluster, bd)
 	if bd == nil {
@@ -233,11 +235,13 @@ func (l Look) newCluster(cluster *fleet.Cluster, bd *fleet.BundleDeployment) Clu
 	}
 	c.LastError, c.Reason = lastError(bd, bdstatus.Of(bd, bdstatus.Target{Cluster: cluster}))
 	c.Warnings = bd.Status.Warnings
-	c.addResources(bd.Status.NonReadyStatus, bd.Status.ModifiedStatus)
+	c.addResources(bd.Status.NonReadyStatus, bd.Status.ModifiedStatus, bd.Status.IncompleteState)
 	return c
 }
 
-func (c *Cluster) addResources(unready []fleet.NonReadyStatus, modified []fleet.ModifiedStatus) {
+func (c *Cluster) addResources(unready []fleet.NonReadyStatus, modified []fleet.ModifiedStatus, mayBeIncomplete bool) {
+	longest := max(len(unready), len(modified))
+	c.Truncated = longest > maxListed || longest == maxListed && mayBeIncomplete
 	for _, n := range unready[:min(len(unready), maxListed)] {
 		c.NonReady = append(c.NonReady, bdstatus.DescribeUnready(n))
 	}

@@ -14,6 +14,9 @@ import (
 	"github.com/rancher/fleet/pkg/target"
 )
 
+// maxStoredPartitions is the limit of summary.Partitions.
+const maxStoredPartitions = 100
+
 // explainFromStatus reports what the hub has decided, for a user who lacks an input of the planner.
 func (l Look) explainFromStatus() Explanation {
 	bundle := l.stored()
@@ -44,6 +47,9 @@ func (l Look) explainFromStatus() Explanation {
 	}
 	if unnamed := verdict.SummaryOf(bundle).DesiredReady - len(e.Clusters); unnamed > 0 {
 		e.Unknown = append(e.Unknown, fmt.Sprintf("%d more cluster(s) are in workspaces that you may not read", unnamed))
+	}
+	if len(status.PartitionStatus) == maxStoredPartitions {
+		e.Unknown = append(e.Unknown, fmt.Sprintf("the list of partitions may be truncated: the Bundle's status has only the first %d", maxStoredPartitions))
 	}
 	switch ready := conditions.GetCondition(status.Conditions, fleet.BundleConditionReady); {
 	case e.Leaving:
@@ -78,7 +84,7 @@ func (l Look) clusterFromStatus(reported fromstatus.Cluster) Cluster {
 	}
 	c.Running = fromstatus.Version(reported.Running)
 	c.CrashLog = reported.CrashLog
-	c.addResources(entry.NonReadyStatus, entry.ModifiedStatus)
+	c.addResources(entry.NonReadyStatus, entry.ModifiedStatus, true) // a summary does not say whether they are complete
 	if reason := bdstatus.Reason(entry.Reason); reason == bdstatus.ApplyError || reason == bdstatus.Quarantined {
 		causes := verdict.StoredCauses(entry)
 		c.LastError = causes.Problem.Message

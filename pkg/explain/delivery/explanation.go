@@ -23,6 +23,14 @@ type Explanation struct {
 	// Verdict is what text shows. Health is the part of it that differs from State and ReadyClusters.
 	Verdict verdict.Verdict `json:"verdict,omitzero"`
 	Health  bdstatus.Health `json:"health,omitzero"`
+	// Revision, Commit, Subject and ChartVersion describe the newest version, even if it is rolled back. Revision is 0 until the
+	// hub has recorded that version.
+	Revision     int64  `json:"revision,omitempty"`
+	Commit       string `json:"commit,omitempty"`
+	Subject      string `json:"subject,omitempty"`
+	ChartVersion string `json:"chartVersion,omitempty"`
+	// Next says what the user should do.
+	Next string `json:"next,omitempty"`
 	// Problem is what keeps the bundle from all of its clusters.
 	Problem string `json:"problem,omitempty"`
 	// Behind is set if the hub has not reconciled the current generation.
@@ -95,6 +103,8 @@ type Cluster struct {
 	Target string `json:"target,omitempty"`
 	// WaitsFor says what has to happen, and who does it. Empty where all is well.
 	WaitsFor string `json:"waitsFor,omitempty"`
+	// Offline is set if the state is only the cluster's last report.
+	Offline bool `json:"offline,omitempty"`
 	// NeverConnected is set for a declared cluster that only waits for its first connection.
 	NeverConnected bool `json:"neverConnected,omitempty"`
 	// Verdict is what text shows. Health has its state if that differs from State, and says whether the cluster needs a fix.
@@ -109,6 +119,8 @@ type Cluster struct {
 	// NonReady and Modified are resources on the cluster, at most ten of each.
 	NonReady []string `json:"nonReady,omitempty"`
 	Modified []string `json:"modified,omitempty"`
+	// Truncated is set if NonReady or Modified may lack resources.
+	Truncated bool `json:"truncated,omitempty"`
 	// CrashLog is the end of a crashed container's log, if the hub enables crashLogs.
 	CrashLog *crashlog.Log `json:"crashLog,omitempty"`
 	// Content is what the cluster runs, Version what it is to run, whole: content and options.

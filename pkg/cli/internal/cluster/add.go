@@ -89,6 +89,10 @@ func addCluster(c *cli.Context) error {
 	if err := previewAddedLabels(c, hub.Ref{Workspace: target.Workspace, Name: name}, options.Labels); err != nil {
 		return err
 	}
+	if options.Replace {
+		h := &hub.Client{Kube: target.Hub}
+		h.NoteIfMisspelled(c, hub.Clusters, hub.Ref{Workspace: target.Workspace, Name: name})
+	}
 	return join.Add(c.Context, target, options)
 }
 
@@ -176,6 +180,8 @@ func clusterRemoveCommand() *cli.Command {
 			if h, err := hub.Open(c); err == nil {
 				if cluster, err := hub.Get[fleet.Cluster](c.Context, h, hub.Clusters, h.Resolve(c, typed[0])); err == nil { // Remove reports errors
 					warnAboutLoss(c, h, cluster)
+				} else {
+					h.NoteIfMisspelled(c, hub.Clusters, h.Resolve(c, typed[0]))
 				}
 			}
 			return join.Remove(c.Context, target, c.Bool("hub-only"))

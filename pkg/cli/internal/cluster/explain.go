@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"time"
 
@@ -73,6 +74,9 @@ func Explain(ctx context.Context, h *hub.Client, cluster hub.Ref, options Explai
 	}
 	explanation := explain.Explain(facts)
 	explanation.WorkspacePause = h.WorkspacePause(ctx, facts.Workspace)
+	if len(facts.Requests.Value) == maxRequests {
+		explanation.Unknown = append(explanation.Unknown, fmt.Sprintf("requests: the list is truncated after %d ClusterRegistrations", maxRequests))
+	}
 	if facts.Cluster != nil {
 		groups, err := hub.List[fleet.ClusterGroup](ctx, h, hub.ClusterGroups, facts.Workspace, metav1.ListOptions{})
 		if err != nil {

@@ -33,7 +33,7 @@ func PrintExplanation(out io.Writer, e explain.Explanation, now time.Time) error
 	text := &output.Text{Out: out, Now: now}
 	printHead(text, e)
 	printSteps(text, e.Steps)
-	printBundleProblems(text, e.Bundles)
+	printBundleProblems(text, slices.Concat(e.Bundles, e.WaitingElsewhere))
 	printIdentity(text, e.Identity)
 	printExpiries(text, e.Expiries)
 	printRegistrations(text, e.Requests)
@@ -187,7 +187,7 @@ func printErrors(t *output.Text, e explain.Explanation) {
 	tell("hub", e.HubError)
 	tell("agent", e.AgentError)
 	warnings := slices.DeleteFunc(slices.Clone(e.Warnings), func(w explain.EventLine) bool { return isAlreadyShown(e, w.Reason) })
-	if len(warnings) == 0 {
+	if len(warnings)+e.UnlistedWarnings == 0 {
 		return
 	}
 	t.Line("\nWarning events")
@@ -198,6 +198,9 @@ func printErrors(t *output.Text, e explain.Explanation) {
 		}
 		t.Line("  %s   %s%s", output.Timestamp(&w.Time), w.About, over)
 		t.Wrapped("    ", "    ", shortenCommands(output.WithReason(w.Reason, w.Message)))
+	}
+	if e.UnlistedWarnings > 0 {
+		t.Line("  and %d more; see `kubectl get events -n %s`", e.UnlistedWarnings, e.Workspace)
 	}
 }
 

@@ -22,6 +22,8 @@ import (
 	"github.com/rancher/fleet/pkg/internal/registration/enrollment"
 	"github.com/rancher/fleet/pkg/internal/status/clustergroups"
 	"github.com/rancher/fleet/pkg/internal/status/eventinfo"
+	"github.com/rancher/fleet/pkg/internal/status/verdict"
+	"github.com/rancher/fleet/pkg/kube/userclient"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/overview"
 	"github.com/rancher/fleet/pkg/registration"
@@ -87,7 +89,8 @@ func (r factReader) findInOtherWorkspace(f explain.Facts, anywhere bool) (explai
 		}
 	}
 	if f.Requests.Unknown != "" {
-		return f, fmt.Errorf("there is no Cluster %s in workspace %s, and its ClusterRegistrations cannot be checked: %s", f.Name, f.Workspace, f.Requests.Unknown)
+		return f, fmt.Errorf("there is no Cluster %s in workspace %s, and its ClusterRegistrations cannot be checked: %s%s",
+			f.Name, f.Workspace, f.Requests.Unknown, r.client.Suggest(r.ctx, hub.Clusters, hub.Ref{Workspace: f.Workspace, Name: f.Name}))
 	}
 	return f, r.client.NotFound(r.ctx, hub.Clusters, hub.Ref{Workspace: f.Workspace, Name: f.Name})
 }
@@ -199,16 +202,11 @@ func (r factReader) warnings(f *explain.Facts) {
 	for _, request := range f.Requests.Value {
 		about[hub.Registrations.Name+"/"+request.Name] = true
 	}
-	list, err := r.client.Kube.CoreV1().Events(f.Workspace).List(r.ctx, metav1.ListOptions{FieldSelector: "type=" + corev1.EventTypeWarning, Limit: hub.PageSize})
-	if err != nil {
-		f.Warnings.Unknown = unreadableReason(err, "list events", f.Workspace)
-		return
-	}
-	for i := range list.Items {
-		event := &list.Items[i]
+	events := r.client.Kube.Dynamic.Resource(corev1.SchemeGroupVersion.WithResource("events")).Namespace(f.Workspace)
+	err := userclient.Each(r.ctx, events, metav1.ListOptions{FieldSelector: "type=" + corev1.EventTypeWarning}, func(event *corev1.Event) error {
 		subject := event.InvolvedObject.Kind + "/" + event.InvolvedObject.Name
 		if !about[subject] || !strings.HasPrefix(event.InvolvedObject.APIVersion, fleet.SchemeGroupVersion.Group+"/") {
-			continue
+			return nil
 		}
 		f.Warnings.Value = append(f.Warnings.Value, explain.Warning{
 			Time: eventTime(event), About: output.Printable(strings.Replace(subject, "/", " ", 1), output.MaxSentence),
@@ -216,7 +214,9 @@ func (r factReader) warnings(f *explain.Facts) {
 			Condition: event.Annotations[eventinfo.ConditionAnnotation], Status: event.Annotations[eventinfo.StatusAnnotation],
 			Request: event.Annotations[eventinfo.RequestAnnotation],
 		})
-	}
+		return nil
+	})
+	f.Warnings.Unknown = unreadableReason(err, "list events", f.Workspace)
 }
 
 // bundles ignores errors, because the Cluster's own status then shows whether its bundles are ready.
@@ -237,6 +237,30 @@ func (r factReader) bundles(f *explain.Facts) {
 		s = r.bundlesFromStatus(f.Cluster)
 	}
 	f.Bundles = s.BundleProblems(f.Cluster)
+	f.WaitingElsewhere = waitingElsewhere(s, f.Bundles)
+}
+
+// waitingElsewhere returns the bundles of a cluster that have no problem there, and are not ready on another cluster.
+func waitingElsewhere(s overview.Snapshot, problems []explain.BundleProblem) (list []explain.BundleProblem) {
+	ready := map[hub.Ref]verdict.Verdict{}
+	for _, d := range s.Deployments {
+		ready[hub.Ref{Workspace: d.Bundle.Namespace, Name: d.Bundle.Name}] = d.Verdict()
+	}
+	for _, p := range problems {
+		delete(ready, hub.Ref{Workspace: p.Workspace, Name: p.Name})
+	}
+	for _, b := range s.Bundles {
+		here, isReadyHere := ready[hub.Ref{Workspace: b.Workspace, Name: b.Name}]
+		// A Bundle with one cluster can only lag behind that cluster's report.
+		waits := b.Verdict.Joined > 1 && b.Verdict.Ready < b.Verdict.Joined && b.Verdict.Level > verdict.Healthy
+		if isReadyHere && waits {
+			list = append(list, explain.BundleProblem{
+				Workspace: b.Workspace, Name: b.Name, State: here.State, Verdict: here,
+				Message: output.WithReason(b.Verdict.State+" elsewhere", b.Verdict.Message),
+			})
+		}
+	}
+	return list
 }
 
 // bundlesFromStatus finds only the bundles of the cluster's own workspace.

@@ -10,6 +10,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/cli/internal/output"
+	"github.com/rancher/fleet/pkg/internal/runtime/suggest"
 )
 
 // maxPruneIDs is the limit of spec.pruneReleases.
@@ -62,9 +63,13 @@ func volumeName(v fleet.RetainedVolume) string {
 // planPrune selects the named releases and volumes, or all sealed releases if nothing is named.
 func planPrune(leftovers fleet.AgentLeftovers, s pruneSelection) (prunePlan, error) {
 	plan := prunePlan{Count: leftovers.Count, Items: []pruneRow{}, VolumeCount: leftovers.VolumeCount}
+	var known []string
+	for _, r := range leftovers.Releases {
+		known = append(known, leftoverName(r))
+	}
 	for _, name := range s.releases {
-		if !slices.ContainsFunc(leftovers.Releases, func(r fleet.LeftoverRelease) bool { return leftoverName(r) == name }) {
-			return plan, fmt.Errorf("--release %q is not a leftover release: use a NAMESPACE/NAME that --dry-run lists", name)
+		if !slices.Contains(known, name) {
+			return plan, fmt.Errorf("--release %q is not a leftover release: use a NAMESPACE/NAME that --dry-run lists%s", name, suggest.Suffix(name, known))
 		}
 	}
 	for _, r := range leftovers.Releases {
@@ -101,7 +106,11 @@ func (p prunePlan) selectVolume(name string) error {
 		match = row
 	}
 	if match == nil {
-		return fmt.Errorf("--volume %q is not a retained volume: use a name that --dry-run lists", name)
+		var known []string
+		for _, row := range p.Volumes {
+			known = append(known, volumeName(row.RetainedVolume))
+		}
+		return fmt.Errorf("--volume %q is not a retained volume: use a name that --dry-run lists%s", name, suggest.Suffix(name, known))
 	}
 	if match.isConfig() {
 		return fmt.Errorf("--volume %q is a %s, which the agent deletes as soon as no Pod uses it%s", name, match.Kind, match.reason())

@@ -14,8 +14,18 @@ import (
 	"github.com/rancher/fleet/pkg/cli/internal/hub"
 	"github.com/rancher/fleet/pkg/cli/internal/output"
 	"github.com/rancher/fleet/pkg/explain/delivery"
+	"github.com/rancher/fleet/pkg/internal/runtime/suggest"
 	"github.com/rancher/fleet/pkg/summary"
 )
+
+const agentListLimit = "an agent reports at most ten unready and ten modified objects"
+
+// resourceList is the output of `fleet bundle resources`. Its JSON is a stable interface.
+type resourceList struct {
+	output.List[fleet.Resource]
+	// Truncated is set if objects or their states may be missing.
+	Truncated bool `json:"truncated,omitempty"`
+}
 
 func bundleResourcesCommand() *cli.Command {
 	return &cli.Command{
@@ -35,11 +45,17 @@ func listBundleResources(c *cli.Context) error {
 		return err
 	}
 	only, bundle := c.String(flags.Cluster), hub.RefOf(facts.Bundle)
-	clusters := slices.DeleteFunc(delivery.At(facts).Explain().Clusters, func(cluster delivery.Cluster) bool {
+	targeted := delivery.At(facts).Explain().Clusters
+	clusters := slices.DeleteFunc(slices.Clone(targeted), func(cluster delivery.Cluster) bool {
 		return only != "" && only != cluster.Name && only != clusterName(cluster)
 	})
 	if only != "" && len(clusters) == 0 {
-		return fmt.Errorf("bundle %s does not target cluster %.253q: see `fleet bundle explain %[1]s`", bundle, only)
+		var known []string
+		for _, cluster := range targeted {
+			known = append(known, clusterName(cluster))
+		}
+		advice := cmp.Or(suggest.Suffix(only, known), fmt.Sprintf(": see `fleet bundle explain %s`", bundle))
+		return fmt.Errorf("bundle %s does not target cluster %.253q%s", bundle, only, advice)
 	}
 	places, notes := map[string]bool{}, facts.Unknown
 	if facts.StatusOnly {
@@ -51,7 +67,7 @@ func listBundleResources(c *cli.Context) error {
 		switch {
 		case cluster.NeverConnected:
 			neverConnected++
-		case cluster.Silent:
+		case cluster.Offline:
 			notes = append(notes, fmt.Sprintf("cluster %s is offline, so its report may be out of date", clusterName(cluster)))
 		case cluster.State == fleet.ErrApplied, cluster.State != fleet.Ready && cluster.Resources == 0 && cluster.Running == nil:
 			notes = append(notes, fmt.Sprintf("cluster %s is %s: %s", clusterName(cluster), cluster.State, cmp.Or(cluster.LastError, cluster.WaitsFor)))
@@ -60,27 +76,28 @@ func listBundleResources(c *cli.Context) error {
 	resources := summary.Resources(slices.DeleteFunc(facts.Deployments, func(bd *fleet.BundleDeployment) bool {
 		return !places[bd.Namespace] || bd.Labels[fleet.BundleNamespaceLabel] != bundle.Workspace
 	}))
+	var truncation string
 	if slices.Contains(facts.Forbidden, hub.ListDeployments) {
 		if only != "" {
 			only = clusterName(clusters[0])
 		}
-		var note string
-		if resources, note, err = resourcesFromStatus(c.Context, h, facts, only); err != nil {
+		if resources, truncation, err = resourcesFromStatus(c.Context, h, facts, only); err != nil {
 			return err
-		}
-		if note != "" {
-			notes = slices.Insert(notes, 0, note)
 		}
 	}
 	if resources, err = output.Safe(resources); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(resources, func(r fleet.Resource) bool { return r.IncompleteState }) {
-		notes = append(notes, "the list is incomplete: an agent reports at most ten unready and ten modified objects")
+	if truncation == "" && slices.ContainsFunc(resources, func(r fleet.Resource) bool { return r.IncompleteState }) {
+		truncation = "the list is incomplete: " + agentListLimit + ", and a truncated list for a very large bundle"
 	}
-	err = output.Print(c, output.NewList(resources), func(out io.Writer) error { return printResources(out, resources) })
+	if truncation != "" {
+		notes = slices.Insert(notes, 0, truncation)
+	}
+	list := resourceList{List: output.NewList(resources), Truncated: truncation != ""}
+	err = output.Print(c, list, func(out io.Writer) error { return printResources(out, list) })
 	if neverConnected > 0 {
-		output.Note(c, neverConnectedLine, neverConnected)
+		output.Note(c, "%s", neverConnectedLine(neverConnected))
 	}
 	for i, text := range notes {
 		if i == shownClusters {
@@ -92,14 +109,18 @@ func listBundleResources(c *cli.Context) error {
 	return err
 }
 
-func printResources(out io.Writer, resources []fleet.Resource) error {
+func printResources(out io.Writer, list resourceList) error {
 	return output.Table(out, func(table io.Writer) {
-		if len(resources) == 0 {
+		switch {
+		case len(list.Items) == 0 && list.Truncated:
+			_, _ = fmt.Fprintln(table, "The objects of this bundle are unknown, because the list is truncated.")
+			return
+		case len(list.Items) == 0:
 			_, _ = fmt.Fprintln(table, "No cluster reports any object of this bundle.")
 			return
 		}
 		_, _ = fmt.Fprintln(table, "KIND\tNAME\tSTATE\tCLUSTERS READY\tNOT READY ON\tMESSAGE")
-		for _, r := range resources {
+		for _, r := range list.Items {
 			ready, others, where := len(r.PerClusterState.Ready), notReadyOn(r), "-"
 			if len(others) > 0 {
 				where = others[0]

@@ -11,7 +11,6 @@ import (
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/cli/internal/output"
 	"github.com/rancher/fleet/pkg/explain/delivery"
-	"github.com/rancher/fleet/pkg/internal/status/bdstatus"
 	"github.com/rancher/fleet/pkg/internal/status/verdict"
 	"github.com/rancher/fleet/pkg/overview"
 )
@@ -19,7 +18,12 @@ import (
 // shownClusters limits the clusters of each kind that the text lists. JSON and YAML have all.
 const shownClusters = 10
 
-const neverConnectedLine = "%d declared cluster(s) have never connected."
+func neverConnectedLine(count int) string {
+	if count == 1 {
+		return "1 declared cluster has never connected."
+	}
+	return fmt.Sprintf("%d declared clusters have never connected.", count)
+}
 
 // rolloutSteps has the words for the steps whose JSON value is not self-explanatory.
 var rolloutSteps = map[string]string{delivery.StepEarlier: "queued", delivery.StepLeft: "not updated"}
@@ -32,48 +36,16 @@ func printBundle(out io.Writer, e delivery.Explanation, now time.Time) error {
 	shown, omitted := selectClusters(joined)
 	printBundleClusters(text, shown)
 	if omitted.Total > 0 {
-		text.Line("and %d more cluster(s) (%s); use -o yaml to see all", omitted.Total, omitted.Breakdown())
+		text.Line("and %s (%s); use -o yaml to see all", countOf(omitted.Total, "more cluster"), omitted.Breakdown())
 	}
 	if count := max(e.Verdict.NeverConnected, len(e.Clusters)-len(joined)); count > 0 {
-		text.Line(neverConnectedLine, count)
+		text.Line("%s", neverConnectedLine(count))
 	}
 	printClusterErrors(text, joined)
 	printRollout(text, e.Rollout)
-	printRunning(text, shown)
+	printRunning(text, shown, omitted.Total)
 	text.Unknown(e.Unknown)
 	return text.Err
-}
-
-func printBundleHead(t *output.Text, e delivery.Explanation) {
-	state := output.StateCell(delivery.Row{Verdict: e.Verdict, Paused: e.Paused})
-	t.Line("Bundle %s/%s: %s, %s clusters ready%s, %s old", e.Workspace, e.Name, state, e.Verdict.Count(),
-		bdstatus.WaitingSuffix(e.Rollout.Waiting), output.Age(&e.Created, t.Now))
-	t.Pauses(e.Pause, e.WorkspacePause)
-	// The table has the states of clusters, and later lines describe the rollout.
-	isShownLater := verdict.IsClusterState(e.Verdict.State) || e.Verdict.Level <= verdict.Healthy || e.Verdict.State == verdict.NoTargets ||
-		verdict.IsRolloutReason(e.Verdict.State) || e.Rollout.RolledBack != "" || e.Behind
-	switch {
-	case e.Problem != "":
-		t.Wrapped("Blocked until this is fixed: ", "  ", e.Problem)
-	case !isShownLater && e.Verdict.Message != "":
-		t.Wrapped("Reason: ", "  ", e.Verdict.Message)
-	}
-	if e.Behind {
-		t.Line("The hub has not reconciled the latest change to this bundle yet.")
-	}
-	t.Wrapped("Content: ", "  ", contentText(e.Content))
-	if e.Rollout.RolledBack != "" {
-		t.Wrapped("Rollback: ", "  ", e.Rollout.RolledBack)
-	}
-	switch r := e.Rollout; {
-	case r.WaitsFor != "":
-		t.Wrapped("Rollout waiting: ", "  ", r.WaitsFor)
-	case len(e.Clusters) == 0 && e.Problem != "":
-	case len(e.Clusters) == 0 && e.Verdict.Joined+e.Verdict.NeverConnected == 0:
-		t.Line("No cluster is targeted. To see why, run `fleet target --explain` on the Bundle file.")
-	default:
-		t.Line("Rollout: %d clusters unavailable, maxUnavailable %d", r.Unavailable, r.MaxUnavailable)
-	}
 }
 
 // contentText names a content and its size.
@@ -136,13 +108,20 @@ func printBundleClusters(t *output.Text, list []delivery.Cluster) {
 		fmt.Fprintln(table, "CLUSTER\tSTATE\tSTEP\tPARTITION\tDEPLOYED\tWAITING FOR")
 		for _, c := range list {
 			waits := output.Wrap(output.OrDash(c.WaitsFor), output.WidthDetail)
-			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", clusterName(c), c.Verdict.State, cmp.Or(rolloutSteps[c.Step], c.Step, "-"), output.OrDash(output.Truncate(c.Partition, output.WidthID*2)),
+			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", clusterName(c), clusterStateCell(c), cmp.Or(rolloutSteps[c.Step], c.Step, "-"), output.OrDash(output.Truncate(c.Partition, output.WidthID*2)),
 				deployedCell(c), waits[0])
 			for _, line := range waits[1:] {
 				fmt.Fprintf(table, "\t\t\t\t\t%s\n", line)
 			}
 		}
 	})
+}
+
+func clusterStateCell(c delivery.Cluster) string {
+	if c.Offline {
+		return c.Verdict.State + " (offline: last report)"
+	}
+	return c.Verdict.State
 }
 
 // deployedCell names the commit or chart version if the content is unknown, as it is without BundleDeployments.
@@ -161,7 +140,7 @@ func selectClusters(list []delivery.Cluster) (shown []delivery.Cluster, omitted 
 	}
 	seen := map[kind]int{}
 	for _, c := range list {
-		k := kind{c.Verdict.State, c.Step, c.Silent}
+		k := kind{c.Verdict.State, c.Step, c.Offline}
 		seen[k]++
 		if seen[k] <= shownClusters {
 			shown = append(shown, c)
@@ -178,7 +157,7 @@ func worstFirst(list []delivery.Cluster) []delivery.Cluster {
 }
 
 // printRunning lists the versions that clusters run, as far as their agents report more than an ID.
-func printRunning(t *output.Text, list []delivery.Cluster) {
+func printRunning(t *output.Text, list []delivery.Cluster, omitted int) {
 	list = slices.DeleteFunc(slices.Clone(list), func(c delivery.Cluster) bool { return c.Running == nil || c.Running.AppliedAt.IsZero() })
 	if len(list) == 0 {
 		return
@@ -190,13 +169,16 @@ func printRunning(t *output.Text, list []delivery.Cluster) {
 			_, _ = fmt.Fprintf(table, "%s\t%s\t%s ago\t%t\n", clusterName(c), runningText(c.Running), output.Age(&c.Running.AppliedAt, t.Now), c.Running.DeploymentID == c.Version)
 		}
 	})
+	if omitted > 0 {
+		t.Line("and %s", countOf(omitted, "more cluster"))
+	}
 }
 
 // runningText names a version by its commit and chart version, or else by its ID.
 func runningText(running *fleet.RunningVersion) string {
 	var parts []string
 	if running.Commit != "" {
-		parts = append(parts, fmt.Sprintf("commit %.12s", running.Commit))
+		parts = append(parts, fmt.Sprintf("commit %.8s", running.Commit))
 	}
 	if running.ChartVersion != "" {
 		parts = append(parts, "chart "+running.ChartVersion)
@@ -244,8 +226,11 @@ func printClusterErrors(t *output.Text, list []delivery.Cluster) {
 		for _, m := range c.Modified {
 			t.Wrapped("  modified: ", "    ", m)
 		}
+		if c.Truncated {
+			t.Wrapped("  ", "  ", "this list may be truncated: "+agentListLimit)
+		}
 	}
 	if more > 0 {
-		t.Line("\nand %d more clusters; use -o yaml to see all", more)
+		t.Line("\nand %s; use -o yaml to see all", countOf(more, "more cluster"))
 	}
 }

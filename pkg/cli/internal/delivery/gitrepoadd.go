@@ -57,6 +57,15 @@ func gitRepoAddCommand() *cli.Command {
 	}
 }
 
+// noteMisspelledNames refuses nothing, because the objects that a GitRepo names may be created later.
+func noteMisspelledNames(c *cli.Context, h *hub.Client, repo *fleet.GitRepo) {
+	for _, target := range repo.Spec.Targets {
+		h.NoteIfMisspelled(c, hub.Clusters, hub.Ref{Workspace: repo.Namespace, Name: target.ClusterName})
+		h.NoteIfMisspelled(c, hub.ClusterGroups, hub.Ref{Workspace: repo.Namespace, Name: target.ClusterGroup})
+	}
+	h.NoteIfMisspelled(c, hub.Secrets, hub.Ref{Workspace: repo.Namespace, Name: c.String("secret")})
+}
+
 func addGitRepo(c *cli.Context) error {
 	want, secret, err := gitRepoFromFlags(c)
 	if err != nil {
@@ -77,6 +86,7 @@ func addGitRepo(c *cli.Context) error {
 	if err != nil {
 		return fmt.Errorf("GitRepo %s: %w", o, err)
 	}
+	noteMisspelledNames(c, h, want)
 	if repo == nil && want.Spec.Branch+want.Spec.Revision == "" {
 		want.Spec.Branch = defaultBranch(c.Context, want.Spec, secret)
 	}

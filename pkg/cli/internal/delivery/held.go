@@ -21,6 +21,7 @@ import (
 	"github.com/rancher/fleet/pkg/internal/release/handoff"
 	"github.com/rancher/fleet/pkg/internal/rollout/decision"
 	"github.com/rancher/fleet/pkg/internal/rollout/restorepause"
+	"github.com/rancher/fleet/pkg/internal/runtime/suggest"
 	"github.com/rancher/fleet/pkg/internal/status/bdstatus"
 	"github.com/rancher/fleet/pkg/names"
 )
@@ -200,14 +201,17 @@ func heldReleasesOf(ctx context.Context, h *hub.Client, reader *hub.FactReader, 
 // heldOnClusters returns the releases on the named clusters, each of which must have one. Without names, it returns all.
 func heldOnClusters(held []heldRelease, clusters []string) (selected []heldRelease, err error) {
 	unmatched := slices.Clone(clusters)
+	var known []string
 	for _, r := range held {
+		known = append(known, clusterName(r.cluster))
 		isNamed := func(name string) bool { return name == r.cluster.Name || name == clusterName(r.cluster) }
 		if len(clusters) == 0 || slices.ContainsFunc(clusters, isNamed) {
 			selected, unmatched = append(selected, r), slices.DeleteFunc(unmatched, isNamed)
 		}
 	}
 	if len(unmatched) > 0 {
-		return nil, fmt.Errorf("the selection was not confirmed, because --cluster %q does not hold it: `fleet bundle confirm -A` lists what is held", unmatched[0])
+		return nil, fmt.Errorf("the selection was not confirmed, because --cluster %q does not hold it: `fleet bundle confirm -A` lists what is held%s",
+			unmatched[0], suggest.Suffix(unmatched[0], known))
 	}
 	return selected, nil
 }

@@ -17,21 +17,28 @@ import (
 
 // resourcesFromStatus returns a bundle's objects for a user who may not list BundleDeployments. only, if set, is WORKSPACE/NAME of
 // one cluster. Only a GitRepo or HelmOp reports all objects. The Bundle itself reports those that are not ready.
-func resourcesFromStatus(ctx context.Context, h *hub.Client, facts delivery.Facts, only string) (resources []fleet.Resource, note string, err error) {
+// truncation is empty unless objects may be missing.
+func resourcesFromStatus(ctx context.Context, h *hub.Client, facts delivery.Facts, only string) (resources []fleet.Resource, truncation string, err error) {
 	const forbidden = "no permission to list bundledeployments"
 	bundle := cmp.Or(facts.Stored, facts.Bundle)
-	resources, known, err := hub.NewSourceReader(h).ResourcesOf(ctx, bundle)
+	reported, err := hub.NewSourceReader(h).ResourcesOf(ctx, bundle)
 	if err != nil {
 		return nil, "", fmt.Errorf("reading the source of bundle %s: %w", hub.RefOf(bundle), err)
 	}
-	if known {
-		return onCluster(resources, only), "", nil
+	if reported.Truncated {
+		truncation = "the status of the bundle's source has a truncated list of objects, and you have " + forbidden + ", so objects may be missing"
+		if len(reported.Items) == 0 {
+			reported.Items = unhealthyResources(bundle)
+		}
+	}
+	if reported.Known {
+		return onCluster(reported.Items, only), truncation, nil
 	}
 	if resources = onCluster(unhealthyResources(bundle), only); len(resources) == 0 {
 		return nil, "", fmt.Errorf("the objects of bundle %s cannot be listed: %s; its status reports no unhealthy object, and %s",
 			hub.RefOf(bundle), forbidden, verdict.OfBundle(bundle).ClustersReady())
 	}
-	return resources, forbidden + ": only the unhealthy objects are listed, with the clusters where they are unhealthy", nil
+	return resources, forbidden + ": only the unhealthy objects are listed, with up to ten clusters where they are unhealthy", nil
 }
 
 func unhealthyResources(bundle *fleet.Bundle) []fleet.Resource {

@@ -12,6 +12,7 @@ import (
 	"github.com/rancher/fleet/pkg/cli/internal/hub"
 	"github.com/rancher/fleet/pkg/cli/internal/output"
 	"github.com/rancher/fleet/pkg/internal/rollout/stages"
+	"github.com/rancher/fleet/pkg/internal/runtime/suggest"
 )
 
 var (
@@ -57,7 +58,7 @@ func gitRepoSkipSoakCommand() *cli.Command {
 func partitionToSkip(bundle *fleet.Bundle, name string) (string, error) {
 	isNamed := func(p fleet.Partition) bool { return p.Name == name && p.Soak != nil }
 	if name != "" && !slices.ContainsFunc(partitionsOf(bundle), isNamed) {
-		return "", fmt.Errorf("spec.rolloutStrategy has no partition %.64q with a soak", name)
+		return "", fmt.Errorf("spec.rolloutStrategy has no partition %.64q with a soak%s", name, suggest.Suffix(name, stages.SkipSoak.Names(bundle)))
 	}
 	if !stages.Enabled(bundle.Spec.RolloutStrategy) {
 		return "", errors.New("no partition in spec.rolloutStrategy has a soak")

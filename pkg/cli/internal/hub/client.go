@@ -14,11 +14,13 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/cli/internal/flags"
 	"github.com/rancher/fleet/pkg/cli/internal/output"
+	"github.com/rancher/fleet/pkg/internal/runtime/suggest"
 	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/kube/userclient"
 	"github.com/rancher/fleet/pkg/names"
@@ -57,7 +59,8 @@ func Open(c *cli.Context) (*Client, error) {
 // New creates the client for a kubeconfig context.
 func New(kubeconfig, context string) (*Client, error) {
 	if known := clientconfig.UserContexts(kubeconfig); context != "" && len(known) > 0 && !slices.Contains(known, context) {
-		return nil, fmt.Errorf("--%s is %.64q: the kubeconfig has no such context; available: %s", flags.Context, context, output.Printable(strings.Join(known, ", "), output.MaxSentence))
+		return nil, fmt.Errorf("--%s is %.64q: the kubeconfig has no such context; available: %s%s",
+			flags.Context, context, output.Printable(output.FirstFew(known), output.MaxError), suggest.Suffix(context, known))
 	}
 	clients, err := newUserClient(kubeconfig, context)
 	if err != nil {
@@ -96,10 +99,14 @@ func (h *Client) isWorkspace(ctx context.Context, namespace string) bool {
 
 // Resource returns the dynamic client of a kind.
 func (h *Client) Resource(what Kind) dynamic.NamespaceableResourceInterface {
-	if what == Secrets || what == Namespaces {
-		return h.Kube.Dynamic.Resource(corev1.SchemeGroupVersion.WithResource(what.Resource))
+	return h.Kube.Dynamic.Resource(what.groupVersionResource())
+}
+
+func (k Kind) groupVersionResource() schema.GroupVersionResource {
+	if k == Secrets || k == Namespaces {
+		return corev1.SchemeGroupVersion.WithResource(k.Resource)
 	}
-	return h.Kube.Dynamic.Resource(fleet.SchemeGroupVersion.WithResource(what.Resource))
+	return fleet.SchemeGroupVersion.WithResource(k.Resource)
 }
 
 // InWorkspaces calls list for the workspace of -n or for all, and returns which it was. Without -A, it falls back to the
@@ -127,7 +134,7 @@ func (h *Client) WarnIfNoNamespace(c *cli.Context, namespace string) {
 		return
 	}
 	if _, err := h.Kube.CoreV1().Namespaces().Get(c.Context, namespace, metav1.GetOptions{}); apierrors.IsNotFound(err) {
-		output.Note(c, "There is no namespace %s on this hub.", namespace)
+		output.Note(c, "There is no namespace %s on this hub%s", namespace, cmp.Or(h.Suggest(c.Context, Namespaces, Ref{Name: namespace}), "."))
 	}
 }
 
@@ -146,7 +153,7 @@ func ConnectChecked(c *cli.Context) (*Client, error) {
 
 func newUserClient(kubeconfig, context string) (*userclient.Client, error) {
 	if known := clientconfig.UserContexts(kubeconfig); context != "" && len(known) > 0 && !slices.Contains(known, context) {
-		return nil, fmt.Errorf("%s has no context %.253q; available: %s", cmp.Or(kubeconfig, "the kubeconfig"), context, strings.Join(known, ", "))
+		return nil, fmt.Errorf("%s has no context %.253q; available: %s%s", cmp.Or(kubeconfig, "the kubeconfig"), context, strings.Join(known, ", "), suggest.Suffix(context, known))
 	}
 	cfg, err := clientconfig.ForUser(kubeconfig, context, "fleet/"+version.Version)
 	if err != nil {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -172,31 +171,6 @@ func WithGitRepo(action func(*cli.Context, *Client, *fleet.GitRepo) error) cli.A
 // WithBundle is WithNamed for a Bundle.
 func WithBundle(action func(*cli.Context, *Client, *fleet.Bundle) error) cli.ActionFunc {
 	return WithNamed(Bundles, action)
-}
-
-// NotFound returns the error for an object that does not exist, with the other workspaces that have one of its name.
-func (h *Client) NotFound(ctx context.Context, what Kind, o Ref) error {
-	text := fmt.Sprintf("there is no %s %s in workspace %s", what.Name, o.Name, o.Workspace)
-	hint := ""
-	if what == Tokens {
-		hint = "; expired tokens are deleted: create a new one with `fleet token create`"
-	}
-	var found []string
-	options := metav1.ListOptions{FieldSelector: "metadata.name=" + o.Name}
-	err := Each(ctx, h, what, metav1.NamespaceAll, options, func(obj *metav1.PartialObjectMetadata) error {
-		found = append(found, "-n "+obj.Namespace)
-		return nil
-	})
-	switch {
-	case err == nil && len(found) > 0:
-		slices.Sort(found)
-		return fmt.Errorf("%s; try %s", text, strings.Join(found[:min(len(found), 8)], ", "))
-	case err == nil && what.Command == "":
-		return fmt.Errorf("%s or any other", text)
-	case err == nil:
-		return fmt.Errorf("%s or any other; see `fleet %s list`%s", text, what.Command, hint)
-	}
-	return fmt.Errorf("%s; select another with -n%s", text, hint)
 }
 
 // Patch merges a change into obj. It fails if obj was deleted and recreated. The change's metadata must be a map[string]any.

@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"path"
@@ -53,7 +54,7 @@ func diffBundles(c *cli.Context) error {
 	diffs, err := bundlediff.List(c.Context, h.Kube, filter)
 	switch {
 	case err != nil:
-		return hub.CheckServed(err)
+		return fmt.Errorf("%w%s", hub.CheckServed(err), suggestBundle(c, h, filter))
 	case c.Bool("json"):
 		return json.NewEncoder(c.App.Writer).Encode(output.NewList(diffs))
 	case c.Bool("fleet-yaml"):
@@ -73,6 +74,18 @@ func diffBundles(c *cli.Context) error {
 		}
 	}
 	return nil
+}
+
+// suggestBundle covers both meanings of -n: a workspace has Bundles, and a cluster's namespace has BundleDeployments of the same names.
+func suggestBundle(c *cli.Context, h *hub.Client, filter bundlediff.Filter) string {
+	named := hub.Ref{Workspace: filter.Namespace, Name: cmp.Or(filter.Bundle, filter.BundleDeployment)}
+	if named.Name == "" {
+		return ""
+	}
+	if suggestion := h.Suggest(c.Context, hub.Bundles, named); suggestion != "" || filter.Namespace == "" {
+		return suggestion
+	}
+	return h.Suggest(c.Context, hub.BundleDeployments, named)
 }
 
 func modificationText(m fleet.ModifiedStatus) string {

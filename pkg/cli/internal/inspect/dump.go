@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/urfave/cli/v2"
@@ -58,6 +59,10 @@ func dumpHub(c *cli.Context) error {
 		result, err = dump.Write(c.Context, h.Kube, c.App.Writer, options)
 	} else {
 		result, err = dump.WriteFile(c.Context, h.Kube, path, options)
+	}
+	if err != nil && options.OnlyName != "" {
+		only := hub.Ref{Workspace: options.Workspace, Name: options.OnlyName}
+		return fmt.Errorf("%w%s", err, h.Suggest(c.Context, hub.Kind{Resource: options.OnlyResource}, only))
 	}
 	if err != nil {
 		return err

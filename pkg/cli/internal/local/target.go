@@ -16,6 +16,7 @@ import (
 	"github.com/rancher/fleet/pkg/cli/internal/hub"
 	"github.com/rancher/fleet/pkg/cli/internal/output"
 	"github.com/rancher/fleet/pkg/explain/delivery"
+	"github.com/rancher/fleet/pkg/internal/runtime/suggest"
 )
 
 const (
@@ -71,6 +72,9 @@ func targetBundle(c *cli.Context) error {
 			previews[i].name = bundle.Namespace + "/" + bundle.Name
 		}
 	}
+	if suggestion := suggestCluster(previews, only); suggestion != "" && !c.Bool(flagExplain) { // that fails instead
+		output.Note(c, "Note: there is no cluster %s%s", c.String(flags.Cluster), suggestion)
+	}
 	switch {
 	case c.Bool(flagDumpInput):
 		var objects []any
@@ -84,6 +88,20 @@ func targetBundle(c *cli.Context) error {
 		return diffTargets(c, previews, only)
 	}
 	return printDeployments(c, previews, only)
+}
+
+// suggestCluster is empty unless --cluster names none of the clusters that the bundles can target.
+func suggestCluster(previews []bundlePreview, only hub.Ref) string {
+	var known []string
+	for _, p := range previews {
+		for _, cluster := range slices.Concat(p.facts.Clusters, p.facts.Outside) {
+			if only.Matches(cluster.Namespace, cluster.Name) {
+				return ""
+			}
+			known = append(known, hub.RefOf(cluster).String())
+		}
+	}
+	return suggest.Suffix(only.Name, known)
 }
 
 func printParsingNotes(c *cli.Context, facts delivery.Facts, only hub.Ref) {
@@ -242,7 +260,7 @@ func explainTargets(c *cli.Context, previews []bundlePreview, only hub.Ref) erro
 		}
 	}
 	if only.Name != "" && len(rows) == 0 {
-		return fmt.Errorf("there is no cluster %s among those that the bundle can target", c.String(flags.Cluster))
+		return fmt.Errorf("there is no cluster %s among those that the bundle can target%s", c.String(flags.Cluster), suggestCluster(previews, only))
 	}
 	return output.Print(c, output.NewList(rows), func(out io.Writer) error {
 		_, err := tables.WriteTo(out)

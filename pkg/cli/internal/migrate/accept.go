@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/rancher/fleet/pkg/cli/internal/flags"
 	"github.com/rancher/fleet/pkg/cli/internal/hub"
 	"github.com/rancher/fleet/pkg/cli/internal/output"
+	"github.com/rancher/fleet/pkg/internal/runtime/suggest"
 	"github.com/rancher/fleet/pkg/internal/sources/rebuild"
 )
 
@@ -38,9 +40,14 @@ func acceptHeldBundles(c *cli.Context) error {
 		return err
 	}
 	chosen := c.StringSlice("bundle")
+	var known []string
+	for _, bundle := range bundles {
+		known = append(known, bundle.Name)
+	}
 	for _, name := range chosen {
-		if !slices.ContainsFunc(bundles, func(b *fleet.Bundle) bool { return b.Name == name }) {
-			return fmt.Errorf("--bundle: GitRepo %s/%s has no Bundle %.100q; `fleet gitrepo explain` lists them", repo.Namespace, repo.Name, name)
+		if !slices.Contains(known, name) {
+			advice := cmp.Or(suggest.Suffix(name, known), "; `fleet gitrepo explain` lists them")
+			return fmt.Errorf("--bundle: GitRepo %s/%s has no Bundle %.100q%s", repo.Namespace, repo.Name, name, advice)
 		}
 	}
 	bundles = slices.DeleteFunc(bundles, func(b *fleet.Bundle) bool {

@@ -43,6 +43,8 @@ type uninstallFinder struct {
 	bundles   map[hub.Ref]*fleet.Bundle
 	// installed has the clusters of each bundle as WORKSPACE/NAME.
 	installed map[hub.Ref]sets.Set[string]
+	// isTruncated is set if installed comes from a truncated list.
+	isTruncated bool
 	// clusters and groups are those of the workspaces that were read.
 	clusters []*fleet.Cluster
 	groups   []*fleet.ClusterGroup
@@ -59,6 +61,9 @@ func findUninstalls(ctx context.Context, h *hub.Client, workspace string) (list 
 	if apierrors.IsForbidden(err) {
 		incomplete = "you may not list BundleDeployments, so only deleted Bundles and those of this workspace's GitRepos and HelmOps were checked for uninstalls"
 		err = f.readSources()
+	}
+	if f.isTruncated {
+		incomplete += "; some of those may be missing too, because their source's list of objects is truncated"
 	}
 	if err = cmp.Or(err, f.readClusters()); err != nil {
 		incomplete = unchecked + err.Error()
@@ -142,11 +147,12 @@ func (f *uninstallFinder) readDeployments() error {
 func (f *uninstallFinder) readSources() error {
 	sources := hub.NewSourceReader(f.hub)
 	for ref, b := range f.bundles {
-		resources, _, err := sources.ResourcesOf(f.ctx, b)
+		resources, err := sources.ResourcesOf(f.ctx, b)
 		if err != nil {
 			return err
 		}
-		for _, r := range resources {
+		f.isTruncated = f.isTruncated || resources.Truncated
+		for _, r := range resources.Items {
 			s := r.PerClusterState
 			f.addInstalled(ref, slices.Concat(s.Ready, s.NotReady, s.WaitApplied, s.Pending, s.Modified, s.Missing, s.Orphaned, s.Unknown)...)
 		}

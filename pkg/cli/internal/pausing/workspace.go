@@ -103,7 +103,7 @@ func setWorkspace(c *cli.Context, paused bool) error {
 	result, err := switchWorkspace(c, h, name, paused)
 	switch {
 	case apierrors.IsNotFound(err):
-		return fmt.Errorf("there is no workspace %s: select another with -n, or another hub with --context", name)
+		return fmt.Errorf("there is no workspace %s: select another with -n, or another hub with --context%s", name, h.Suggest(c.Context, hub.Namespaces, hub.Ref{Name: name}))
 	case err != nil && paused:
 		return fmt.Errorf("workspace %s is not paused: %w", name, err)
 	case err != nil:

@@ -41,7 +41,7 @@ func readHub(ctx context.Context, client *hub.Client, namespace, name string) (*
 	ref := hub.Ref{Workspace: namespace, Name: name}
 	repo, err := hub.Get[fleet.GitRepo](ctx, h.client, hub.GitRepos, ref)
 	if apierrors.IsNotFound(err) {
-		return nil, fmt.Errorf("%w; to preview a new GitRepo, pass it with -f", client.NotFound(ctx, hub.GitRepos, ref))
+		return nil, fmt.Errorf("%w (to preview a new GitRepo, pass it with -f)", client.NotFound(ctx, hub.GitRepos, ref))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("reading GitRepo %s: %w", ref, err)

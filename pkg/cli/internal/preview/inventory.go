@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/internal/runtime/suggest"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/target"
 )
@@ -96,7 +97,7 @@ func (in *inventory) findRepo(files []*inputFile) error {
 		}
 	}
 	if len(all) > 0 && len(matches) != 1 {
-		return fmt.Errorf("the files have the GitRepos %s: select one with --name and -n", listed(all))
+		return fmt.Errorf("the files have the GitRepos %s: select one with --name and -n%s", listed(all), suggest.Suffix(in.name, all))
 	}
 	if in.repo != nil {
 		in.name, in.namespace = in.repo.Name, cmp.Or(in.repo.Namespace, in.namespace)

@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/internal/runtime/suggest"
 )
 
 // Render returns the objects of all selected bundles for one cluster. They are incomplete if a problem is an Error. The
@@ -75,5 +76,5 @@ func (s *state) findCluster(name string) (*fleet.Cluster, error) {
 	case name == "":
 		return nil, fmt.Errorf("select one of %s with --cluster: %s", plural(len(names), "cluster"), listed(names))
 	}
-	return nil, fmt.Errorf("there is no cluster %q among %s: %s", name, plural(len(names), "cluster"), listed(names))
+	return nil, fmt.Errorf("there is no cluster %q among %s: %s%s", name, plural(len(names), "cluster"), listed(names), suggest.Suffix(name, names))
 }

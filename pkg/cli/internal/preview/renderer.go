@@ -122,7 +122,10 @@ func (s *state) renderWarnings(d *deployment, result renderResult) []Problem {
 	for _, warning := range warnings {
 		problems = append(problems, s.locateError(d.bundle, d, Warning, warning))
 	}
-	for _, entry := range result.logged {
+	for i, entry := range result.logged {
+		if i == maxWarnings {
+			return append(problems, loggedProblem(d.bundle, fmt.Sprintf("and at least %d more", len(result.logged)-i)))
+		}
 		problems = append(problems, loggedProblem(d.bundle, entry))
 	}
 	return problems

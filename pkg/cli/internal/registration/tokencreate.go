@@ -120,8 +120,8 @@ func storeToken(c *cli.Context, h *hub.Client, o hub.Ref, spec fleet.ClusterRegi
 	case errors.Is(hub.CheckServed(err), hub.ErrNoHub):
 		return nil, hub.ErrNoHub
 	case apierrors.IsNotFound(err):
-		return nil, fmt.Errorf("cannot create %s %s: workspace %s does not exist; select another with -n, or create it with `kubectl create namespace %s`",
-			hub.Tokens, o, o.Workspace, o.Workspace)
+		return nil, fmt.Errorf("cannot create %s %s: workspace %s does not exist; select another with -n, or create it with `kubectl create namespace %s`%s",
+			hub.Tokens, o, o.Workspace, o.Workspace, h.Suggest(c.Context, hub.Namespaces, hub.Ref{Name: o.Workspace}))
 	case err != nil:
 		return nil, fmt.Errorf("creating %s %s: %w", hub.Tokens, o, err)
 	}

@@ -13,8 +13,9 @@ import (
 	"sync"
 )
 
-// maxKept limits the entries of one Collect, and maxStderr the bytes that are read of standard error.
-const maxKept, maxStderr = 20, 1 << 20
+// maxEntries limits the entries of one Collect, whose caller shows fewer and counts the rest. maxLines and maxStderr limit the
+// lines and bytes of standard error.
+const maxEntries, maxLines, maxStderr = 1000, 20, 1 << 20
 
 // capture is the state of the process.
 var capture struct {
@@ -36,7 +37,7 @@ func (recorder) Write(entry []byte) (int, error) {
 	capture.mu.Lock()
 	defer capture.mu.Unlock()
 	capture.written++
-	if text := strings.TrimSpace(string(entry)); len(capture.entries) < maxKept && !slices.Contains(capture.entries, text) {
+	if text := strings.TrimSpace(string(entry)); len(capture.entries) < maxEntries && !slices.Contains(capture.entries, text) {
 		capture.entries = append(capture.entries, text)
 	}
 	return len(entry), nil
@@ -127,5 +128,8 @@ func (s Session) Stderr() []string {
 	lines := strings.FieldsFunc(string(text), func(r rune) bool { return r == '\n' })
 	slices.Sort(lines)
 	lines = slices.Compact(lines)
-	return lines[:min(len(lines), maxKept)]
+	if more := len(lines) - maxLines; more > 0 {
+		return append(lines[:maxLines], fmt.Sprintf("and %d more", more))
+	}
+	return lines
 }

@@ -1,0 +1,230 @@
+package delivery
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/internal/rollout/bundleplan"
+	"github.com/rancher/fleet/pkg/internal/rollout/pause"
+	"github.com/rancher/fleet/pkg/internal/status/bdstatus"
+	"github.com/rancher/fleet/pkg/internal/status/problem"
+	"github.com/rancher/fleet/pkg/internal/status/verdict"
+)
+
+const (
+	nextForPolicy       = "Change the bundle, or ask an administrator to change the Policy that rejects it."
+	nextForMissingGroup = "Create the ClusterGroup again, or remove it from the bundle's targets."
+	nextForOldAgent     = "Upgrade the cluster's agent, or remove the option that it does not support."
+	nextForRestorePause = "Review the restored hub, and then run `fleet resume --restore`."
+)
+
+// nextByState has the advice for the states that concern the whole bundle, and need no name.
+var nextByState = map[string]string{
+	"PolicyViolation":                     nextForPolicy,
+	"VerificationFailed":                  "Push a commit that has a trusted signature.",
+	"RemovalPaused":                       "Restore the bundle's targets, or allow the removal if you intended it.",
+	"UnknownShard":                        "Correct the shard label, or add that shard to the hub.",
+	"AgentBundleChanged":                  "Set the agent's options on its Cluster, and not on this Bundle.",
+	"WaitingForValues":                    "Wait for the Secret with the Helm values. If it does not appear, sync or apply the bundle again.",
+	fleet.BundleReasonClusterGroupMissing: nextForMissingGroup,
+	verdict.NoTargets:                     "Check the bundle's targets. `fleet target --explain` shows why a Bundle file matches no cluster.",
+	verdict.NeverConnected:                "Connect a targeted cluster. It then gets the bundle.",
+}
+
+// advisor chooses the next step for a bundle.
+type advisor struct {
+	*Explanation
+	bundle *fleet.Bundle
+	// repo is nil if there is none, or if the user may not read it.
+	repo *fleet.GitRepo
+	// cluster is WORKSPACE/NAME of the most urgent cluster that is not ready, if there is one. causes are its causes.
+	cluster string
+	causes  verdict.Causes
+}
+
+// nextStep returns what the user should do, in whole sentences. counts has the clusters of the explanation.
+func (l Look) nextStep(e *Explanation, counts fleet.BundleSummary) string {
+	a := advisor{Explanation: e, bundle: l.stored(), repo: l.facts.Repo}
+	if len(counts.NonReadyResources) > 0 {
+		if entry := slices.MinFunc(counts.NonReadyResources, verdict.CompareUrgency); !entry.NeverConnected {
+			a.cluster = entry.Name
+			a.causes = verdict.StoredCauses(entry)
+		}
+	}
+	return cmp.Or(a.forBundle(), a.forProblem(), a.forWait(), a.forReady())
+}
+
+func (a advisor) ref() string { return a.Workspace + "/" + a.Name }
+
+// forBundle is empty unless something concerns the whole bundle.
+func (a advisor) forBundle() string {
+	switch state := a.Verdict.State; {
+	case a.Leaving:
+		return a.forDeletion()
+	case a.Behind && a.Problem == "":
+		return "Wait for the hub to reconcile the latest change. If it does not, check its controllers with `fleet status`."
+	case nextByState[state] != "":
+		return nextByState[state]
+	case state == fleet.BundleReasonRollbackRefused:
+		return fmt.Sprintf("Choose another revision from `fleet bundle history %s`, or cancel with `fleet bundle rollback %[1]s --undo`.", a.ref())
+	case state == fleet.BundleDeploymentReasonHeldAfterRestore:
+		return a.confirm()
+	case state == fleet.BundleReasonRolloutFailed, state == verdict.RolledBack:
+		return a.fixOrRollBack()
+	case a.Problem != "" && verdict.IsBundleFailure(state):
+		return a.fix()
+	}
+	return ""
+}
+
+func (a advisor) forDeletion() string {
+	ready := conditions.GetCondition(a.bundle.Status.Conditions, fleet.BundleConditionReady)
+	switch {
+	case ready != nil && ready.Reason == pause.ReasonRestorePaused:
+		return nextForRestorePause
+	case ready != nil && ready.Reason == pause.ReasonWorkspacePaused:
+		return "To finish the deletion, resume the paused workspace."
+	}
+	return "Wait for the deletion to finish."
+}
+
+// forProblem is empty unless something is wrong with the version that the most urgent cluster has.
+func (a advisor) forProblem() string {
+	switch reason := a.causes.Problem.Reason; {
+	case reason == "":
+		return ""
+	case a.causes.Wait.Reason != "" && a.Rollout.RolledBack == "":
+		return "The version that is waiting may fix this. " + a.forWait()
+	case a.isOffline(a.cluster):
+		return checkOffline(a.cluster)
+	case reason == bdstatus.MissingDependency:
+		return "Deploy the missing bundle, or correct dependsOn."
+	case reason == bdstatus.Drift, reason == bdstatus.DriftCorrectionFailed:
+		return fmt.Sprintf("Revert the change on the cluster, or add it to the bundle. `fleet bundle resources %s` lists the objects.", a.ref())
+	case reason.IsFailure():
+		return a.fixOrRollBack()
+	}
+	return fmt.Sprintf("Wait for the resources to become ready. If they do not, check them with `fleet bundle resources %s`.", a.ref())
+}
+
+// forWait is empty if no cluster waits for the newest version.
+func (a advisor) forWait() string {
+	reason := a.causes.Wait.Reason
+	switch cause := bundleplan.Cause(reason); {
+	case reason == "" && a.Verdict.Level <= verdict.Healthy:
+		return ""
+	case reason == bdstatus.InvalidTarget, cause == bundleplan.CauseNoRevision, cause == bundleplan.CauseRolledBack:
+		return a.fix()
+	case reason == bdstatus.AgentTooOld, cause == bundleplan.CauseOldAgent:
+		return nextForOldAgent
+	case cause == bundleplan.CauseDenied, cause == bundleplan.CauseWithdrawal:
+		return nextForPolicy
+	case reason == bdstatus.HeldAfterRestore, cause == bundleplan.CauseHeld:
+		return a.confirm()
+	case cause == bundleplan.CauseRestorePause:
+		return nextForRestorePause
+	case cause == bundleplan.CauseWorkspacePause:
+		return a.resumeWorkspace()
+	case cause == bundleplan.CauseClusterPaused:
+		return fmt.Sprintf("To continue, run `fleet cluster resume %s`.", a.cluster)
+	case a.Paused:
+		return a.resumeBundle()
+	case cause == bundleplan.CauseMissingGroup:
+		return nextForMissingGroup
+	case cause == bundleplan.CauseBlocked, reason == bdstatus.Values:
+		return "Provide the object that the cluster is waiting for."
+	case a.Rollout.Reason == fleet.BundleReasonWaitingForApproval:
+		return fmt.Sprintf("Check the version, and then run `fleet bundle approve %s`.", a.ref())
+	case a.Rollout.Reason == fleet.BundleReasonSoaking:
+		return fmt.Sprintf("Wait for the soak to finish, or run `fleet bundle skip-soak %s`.", a.ref())
+	case reason == bdstatus.Dependency, reason == bdstatus.MissingDependency:
+		return fmt.Sprintf("Check the bundles that this one depends on with `fleet bundle list --cluster %s`.", a.cluster)
+	case reason == bdstatus.Schedule:
+		return "Wait for the cluster's Schedule to open, or change that Schedule."
+	case reason == bdstatus.Offline:
+		return checkOffline(a.cluster)
+	case cause == bundleplan.CauseLimit:
+		return "Wait for the other clusters. If none is being updated, raise the limit in rolloutStrategy."
+	}
+	return fmt.Sprintf("Wait for the rollout with `fleet bundle wait %s`.", a.ref())
+}
+
+func (a advisor) forReady() string {
+	if i := slices.IndexFunc(a.Clusters, func(c Cluster) bool { return c.Offline }); i >= 0 {
+		return checkOffline(a.Clusters[i].Workspace + "/" + a.Clusters[i].Name)
+	}
+	return "No action is needed."
+}
+
+func (a advisor) isOffline(cluster string) bool {
+	return slices.ContainsFunc(a.Clusters, func(c Cluster) bool { return c.Offline && c.Workspace+"/"+c.Name == cluster })
+}
+
+func checkOffline(cluster string) string {
+	return fmt.Sprintf("Find out why the cluster is offline with `fleet cluster explain %s`.", cluster)
+}
+
+func (a advisor) confirm() string {
+	return fmt.Sprintf("Check what the clusters run, and then run `fleet bundle confirm %s`.", a.ref())
+}
+
+// gitRepo returns an empty string if the bundle has none.
+func (a advisor) gitRepo() string {
+	if a.repo != nil { // the label abbreviates a long name
+		return a.repo.Name
+	}
+	return problem.RepoOf(a.bundle)
+}
+
+// fix says where the bundle's next version comes from.
+func (a advisor) fix() string {
+	switch {
+	case problem.IsAgentBundle(a.bundle):
+		return "Check the agent's upgrade with `fleet cluster explain`."
+	case a.bundle.Spec.HelmOpOptions != nil:
+		return fmt.Sprintf("Fix the chart or the settings of HelmOp %s.", a.Name)
+	case a.gitRepo() != "":
+		return fmt.Sprintf("Push a fix to the repository of GitRepo %s.", a.gitRepo())
+	}
+	return "Fix the Bundle, and apply it again."
+}
+
+// fixOrRollBack offers a rollback only if an earlier version has worked.
+func (a advisor) fixOrRollBack() string {
+	isEarlierAndGood := func(r fleet.RevisionStatus) bool { return r.Revision < a.Revision && r.Outcome == fleet.RevisionReady }
+	switch {
+	case a.Rollout.RolledBack != "":
+		return a.fix() + " The rollback lasts until a new version changes this bundle."
+	case slices.ContainsFunc(a.bundle.Status.History, isEarlierAndGood):
+		return fmt.Sprintf("%s To return to the last good version first, run `fleet bundle rollback %s`.", a.fix(), a.ref())
+	}
+	return a.fix()
+}
+
+// resumeWorkspace names the cluster's workspace, unless the bundle's own is paused.
+func (a advisor) resumeWorkspace() string {
+	workspace, _, _ := strings.Cut(a.cluster, "/")
+	if a.WorkspacePause != "" {
+		workspace = a.Workspace
+	}
+	return fmt.Sprintf("To continue, run `fleet resume -n %s`.", workspace)
+}
+
+// resumeBundle names the object that has paused the bundle.
+func (a advisor) resumeBundle() string {
+	origin := pause.OriginOf(a.bundle)
+	switch {
+	case pause.OutlastsSync(a.bundle):
+	case a.bundle.Spec.HelmOpOptions != nil:
+		return fmt.Sprintf("To continue, run `fleet helmop resume %s`.", a.ref())
+	case origin == pause.ByGitRepo, a.repo != nil && a.repo.Spec.Paused:
+		return fmt.Sprintf("To continue, run `fleet gitrepo resume %s/%s`.", a.Workspace, a.gitRepo())
+	case origin == pause.ByFleetYAML:
+		return "To continue, remove `paused: true` from the bundle's fleet.yaml."
+	}
+	return fmt.Sprintf("To continue, run `fleet bundle resume %s`.", a.ref())
+}
