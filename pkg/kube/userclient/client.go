@@ -20,6 +20,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/internal/runtime/apidecode"
+	"github.com/rancher/fleet/pkg/internal/status/waitlog"
 )
 
 // Client is a connection to one cluster.
@@ -103,16 +104,17 @@ func Decode[T any](u *unstructured.Unstructured) (*T, error) {
 // Logf reports progress to the user, one line per call.
 type Logf func(format string, args ...any)
 
-// Wait polls until pending returns an empty status, and logs each change of it. Temporary API errors are retried.
+// Wait polls until pending returns an empty status, and logs each status once. Temporary API errors are retried.
 func Wait(ctx context.Context, timeout time.Duration, logf Logf, pending func(context.Context) (string, error)) error {
 	last := "Waiting for the API server"
+	log := waitlog.WithoutRepeats(func(status string) { logf("%s", status) })
 	err := wait.PollUntilContextTimeout(ctx, 250*time.Millisecond, timeout, true, func(ctx context.Context) (bool, error) {
 		status, err := pending(ctx)
 		if temporary(err) || status != "" && ctx.Err() != nil { // a status may lack what could not be read in time
 			return false, nil
 		}
 		if err == nil && status != "" && status != last {
-			logf("%s", status)
+			log(status)
 			last = status
 		}
 		return status == "", err

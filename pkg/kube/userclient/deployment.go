@@ -10,12 +10,14 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/rancher/fleet/pkg/internal/runtime/lazyregexp"
 	"github.com/rancher/fleet/pkg/safetext"
 )
 
 const (
 	reasonPullError   = "ErrImagePull"
 	reasonPullBackOff = "ImagePullBackOff"
+	reasonCrashLoop   = "CrashLoopBackOff"
 	// maxKubeletMessage is in characters.
 	maxKubeletMessage = 2000
 )
@@ -76,7 +78,7 @@ func diagnose(deployment *appsv1.Deployment, pods []corev1.Pod, events []corev1.
 		}
 		for _, container := range pod.Status.ContainerStatuses {
 			if waiting := container.State.Waiting; waiting != nil {
-				return "; pod " + pod.Name + " with image " + container.Image + ": " + describeWaiting(&pod, waiting)
+				return "; pod " + pod.Name + " with image " + container.Image + ": " + describeWaiting(&pod, withoutBackOff(waiting))
 			}
 		}
 	}
@@ -97,6 +99,20 @@ func latestEvent(events []corev1.Event) corev1.Event {
 	})
 }
 
+// pullErrorPrefix is what the kubelet puts before the error of a pull, in a back-off and in an Event.
+var pullErrorPrefix = lazyregexp.New(`^(Back-off pulling image "[^"]*": ErrImagePull|Failed to pull image "[^"]*"): `)
+
+// withoutBackOff removes what changes while the kubelet retries, so that one problem has one description.
+func withoutBackOff(waiting *corev1.ContainerStateWaiting) *corev1.ContainerStateWaiting {
+	switch waiting.Reason {
+	case reasonPullBackOff:
+		return &corev1.ContainerStateWaiting{Reason: reasonPullError, Message: pullErrorPrefix.ReplaceAllString(waiting.Message, "")}
+	case reasonCrashLoop: // its message has only the current delay and the Pod's name
+		return &corev1.ContainerStateWaiting{Reason: reasonCrashLoop}
+	}
+	return waiting
+}
+
 // describeWaiting returns the kubelet's reason and message, and the fix if there is a usual one.
 func describeWaiting(pod *corev1.Pod, waiting *corev1.ContainerStateWaiting) string {
 	text := waiting.Reason
@@ -104,7 +120,7 @@ func describeWaiting(pod *corev1.Pod, waiting *corev1.ContainerStateWaiting) str
 		text += ": " + safetext.Printable(waiting.Message, maxKubeletMessage)
 	}
 	switch waiting.Reason {
-	case reasonPullError, reasonPullBackOff:
+	case reasonPullError:
 		text += "; " + pullFix(pod, waiting.Message)
 	case "InvalidImageName":
 		text += "; correct the image's name in the chart's values"
@@ -112,7 +128,7 @@ func describeWaiting(pod *corev1.Pod, waiting *corev1.ContainerStateWaiting) str
 		text += "; load the image into the node, or change the chart value imagePullPolicy"
 	case "CreateContainerConfigError":
 		text += "; if it names a Secret or ConfigMap, create that in namespace " + pod.Namespace
-	case "CrashLoopBackOff":
+	case reasonCrashLoop:
 		text += "; see `kubectl -n " + pod.Namespace + " logs --previous " + pod.Name + "`"
 	}
 	return text

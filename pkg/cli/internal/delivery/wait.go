@@ -24,6 +24,7 @@ import (
 	"github.com/rancher/fleet/pkg/hubview"
 	"github.com/rancher/fleet/pkg/internal/runtime/lazyregexp"
 	"github.com/rancher/fleet/pkg/internal/status/verdict"
+	"github.com/rancher/fleet/pkg/internal/status/waitlog"
 	"github.com/rancher/fleet/pkg/kube/userclient"
 )
 
@@ -173,7 +174,7 @@ func newWait(c *cli.Context, h *hub.Client, workspace string) (*hubview.BundleWa
 			facts.ReadRevision = nil // a wait is for the current version, and must not download others on every poll
 			return facts, err
 		},
-		Progress: func(reason string) { output.Note(c, "Waiting: %s", reason) },
+		Progress: waitlog.WithoutRepeats(func(reason string) { output.Note(c, "Waiting: %s", reason) }),
 	}, err
 }
 
