@@ -43,12 +43,12 @@ func TestWhatPeopleReadIsNoWiderThanAWindow(t *testing.T) {
 	explanation, err := cluster.Explain(t.Context(), person, hub.Ref{Workspace: "fleet-default", Name: "edge-1"}, cluster.ExplainOptions{SystemNamespace: names.DefaultSystemNamespace, Now: now})
 	require.NoError(t, err)
 	var explained bytes.Buffer
-	require.NoError(t, cluster.PrintExplanation(&explained, explanation, now))
-	_, clusters, _ := typed("cluster", "list")
-	_, requests, _ := typed("registration", "list")
+	require.NoError(t, cluster.PrintExplanation(terminalOfWidth(&explained, 120), explanation, now))
+	clusters := onTerminal(t, 120, "cluster list")
+	requests := onTerminal(t, 120, "registration list")
 	for _, line := range strings.Split(explained.String()+clusters+requests, "\n") {
 		if !strings.HasPrefix(line, "    $ ") {
-			assert.LessOrEqual(t, utf8.RuneCountInString(line), 170, line)
+			assert.LessOrEqual(t, utf8.RuneCountInString(line), 120, line)
 		}
 	}
 	command := "fleet registration approve --replace " + long + " -n fleet-default"

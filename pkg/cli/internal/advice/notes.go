@@ -38,8 +38,8 @@ func withNotes(action cli.ActionFunc) cli.ActionFunc {
 	return func(c *cli.Context) error {
 		found := &suggestions{}
 		stdout, stderr := c.App.Writer, c.App.ErrWriter
-		c.App.Writer = io.MultiWriter(stdout, found)
-		c.App.ErrWriter = io.MultiWriter(stderr, found)
+		c.App.Writer = output.Redirect(stdout, io.MultiWriter(stdout, found))
+		c.App.ErrWriter = output.Redirect(stderr, io.MultiWriter(stderr, found))
 		err := action(c)
 		c.App.Writer = stdout
 		c.App.ErrWriter = stderr

@@ -29,7 +29,7 @@ func printReport(out io.Writer, report preflight.Report) error {
 	return output.Table(out, func(table io.Writer) {
 		fmt.Fprintln(table, "CHECK\tRESULT\tFOUND")
 		for _, check := range report.Checks {
-			found := factLines(output.Shorten(check.Found, maxFound), foundWidth)
+			found := factLines(table, output.Shorten(check.Found, maxFound), foundWidth)
 			fmt.Fprintf(table, "%s\t%s\t%s\n", check.Name, check.Result, found[0])
 			for _, line := range found[1:] {
 				fmt.Fprintf(table, "\t\t%s\n", line)
@@ -38,7 +38,7 @@ func printReport(out io.Writer, report preflight.Report) error {
 				continue
 			}
 			mark := remedyMark
-			for _, line := range output.Wrap(output.Printable(check.Remedy, maxFound), foundWidth-len(remedyMark)) {
+			for _, line := range output.WrapCell(table, output.Printable(check.Remedy, maxFound), foundWidth-len(remedyMark)) {
 				fmt.Fprintf(table, "\t\t%s%s\n", mark, line)
 				mark = strings.Repeat(" ", len(remedyMark))
 			}
@@ -54,13 +54,13 @@ func failedText(failures, checks int) string {
 }
 
 // factLines starts each fact of a finding on a new line, unless all fit on one.
-func factLines(text string, width int) []string {
+func factLines(table io.Writer, text string, width int) []string {
 	if utf8.RuneCountInString(text) <= width {
 		return []string{text}
 	}
 	var lines []string
 	for fact := range strings.SplitSeq(text, "; ") {
-		lines = append(lines, output.Wrap(fact, width)...)
+		lines = append(lines, output.WrapCell(table, fact, width)...)
 	}
 	return lines
 }

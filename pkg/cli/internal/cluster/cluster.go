@@ -93,7 +93,7 @@ func listClusters(c *cli.Context) error {
 	if showsGroups {
 		related = append(related, hubview.ClusterGroups)
 	}
-	if c.String(output.FlagName) == listing.FormatWide {
+	if c.String(output.FlagName) == output.FormatWide {
 		table = printClustersWide
 	}
 	return listing.Lister[Row]{
@@ -196,10 +196,7 @@ func printClusterTable(out io.Writer, rows []Row, namespace string, now time.Tim
 			} else if r.LastHeartbeat != nil {
 				beat = output.Age(r.LastHeartbeat, now) + " ago"
 			}
-			message := output.OrDash(output.Shorten(cmp.Or(r.WaitsFor, r.Pause.Details(), r.skewWarning()), output.WidthCell))
-			if r.WaitsFor == "" && r.Bundles.Message != "" { // it is not shortened, because a Pod's error is in the middle
-				message = output.Printable(r.Bundles.Message, output.MaxError)
-			}
+			message := output.OrDash(output.Shorten(cmp.Or(r.WaitsFor, r.Bundles.Message, r.Pause.Details(), r.skewWarning()), output.MaxError))
 			_, _ = fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s%s\n", output.Printable(r.Workspace, output.MaxName), output.Printable(r.Name, output.MaxName),
 				stateCell(r.State, r.Paused), r.JoinedBy, output.OrDash(output.Printable(r.AgentVersion, output.MaxWord)), beat, extra(r), message)
 		}

@@ -82,7 +82,7 @@ func listChanges(c *cli.Context) (err error) {
 	if len(list.Unknown) > 0 {
 		output.Note(c, "Warning: this list is incomplete: %s.", strings.Join(list.Unknown, "; "))
 	}
-	return output.Print(c, list, func(out io.Writer) error { return printChanges(out, changes, filter) })
+	return output.Print(c, list, func(out io.Writer) error { return printChanges(output.CutMessages(out), changes, filter) })
 }
 
 func printChanges(out io.Writer, changes []change.Change, filter timeline.Filter) error {

@@ -1,8 +1,6 @@
 package inspect
 
 import (
-	"fmt"
-
 	"github.com/urfave/cli/v2"
 
 	"github.com/rancher/fleet/pkg/cli/internal/hub"
@@ -15,12 +13,11 @@ func warnIfRBACIsOff(c *cli.Context, h *hub.Client) {
 	if api := h.Kube.AuthorizationV1(); !rbaccheck.IsOff(c.Context, api.SelfSubjectAccessReviews(), api.SubjectAccessReviews()) {
 		return
 	}
-	if c.String(output.FlagName) != output.FormatTable {
+	if format, _ := output.Format(c); format != output.FormatTable {
 		output.Note(c, "Warning: %s.", rbaccheck.Warning)
 		return
 	}
-	for _, line := range output.Wrap("Warning: "+rbaccheck.Warning+".", output.WidthLine) {
-		_, _ = fmt.Fprintln(c.App.Writer, line)
-	}
-	_, _ = fmt.Fprintln(c.App.Writer)
+	text := &output.Text{Out: c.App.Writer}
+	text.Wrapped("", "", "Warning: "+rbaccheck.Warning+".")
+	text.Line("")
 }

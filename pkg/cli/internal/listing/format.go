@@ -10,14 +10,11 @@ import (
 	"github.com/rancher/fleet/pkg/cli/internal/output"
 )
 
-// The formats that only lists have. FormatWide is the usual table, unless the command has more columns.
-const (
-	FormatWide = "wide"
-	FormatName = "name"
-)
+// FormatName is the format that only lists have.
+const FormatName = "name"
 
 // Formats are the values of a list's --output.
-var Formats = append([]string{FormatWide, FormatName}, output.Formats...)
+var Formats = append([]string{FormatName}, output.Formats...)
 
 const formatChoices = "table, wide, name, json or yaml"
 
@@ -25,11 +22,11 @@ func formatFlag() cli.Flag {
 	return &cli.StringFlag{Name: output.FlagName, Aliases: []string{"o"}, Value: output.FormatTable, Usage: "output format: " + formatChoices}
 }
 
-// takeFormat validates --output, and replaces a format that only lists have with the one that all commands use for text.
+// takeFormat validates --output, and replaces FormatName with the one that all commands use for text.
 func takeFormat(c *cli.Context) (namesOnly bool, err error) {
 	format := c.String(output.FlagName)
-	if format == FormatWide || format == FormatName {
-		return format == FormatName, c.Set(output.FlagName, output.FormatTable)
+	if format == FormatName {
+		return true, c.Set(output.FlagName, output.FormatTable)
 	}
 	if _, err := output.Format(c); err != nil {
 		return false, exit.Usagef("--%s is %.32q: it must be %s", output.FlagName, format, formatChoices)

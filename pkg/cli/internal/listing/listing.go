@@ -86,7 +86,7 @@ func (l Lister[R]) Run(c *cli.Context) error {
 		if len(rows) == 0 && c.String(flags.Selector) != "" {
 			return output.EmptyList(out, "matches for "+c.String(flags.Selector), view.Workspace)
 		}
-		return l.Print(out, l.byAttention(rows), view.Workspace, snapshot.Now)
+		return l.Print(output.CutMessages(out), l.byAttention(rows), view.Workspace, snapshot.Now)
 	})
 	for _, p := range snapshot.PausedWorkspaces {
 		output.Note(c, "%s is %s; `%s` resumes it.", p.Subject(), p.Record, p.ResumeCommand())

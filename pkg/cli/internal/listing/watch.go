@@ -69,12 +69,12 @@ func (l Lister[R]) printUpdate(c *cli.Context, before, after []R, now time.Time)
 	}
 	return output.Print(c, output.NewList(after), func(out io.Writer) error {
 		var text strings.Builder
-		lines := l.lines(after, now)
-		if len(after) > 0 && lines[0] != l.lines(before, now)[0] { // the column widths changed
-			text.WriteString(lines[0])
+		rows := l.render(out, after, now)
+		if len(after) > 0 && rows[0] != l.render(out, before, now)[0] { // the column widths changed
+			text.WriteString(rows[0])
 		}
 		for _, i := range changed {
-			text.WriteString(lines[i+1])
+			text.WriteString(rows[i+1])
 		}
 		for _, key := range removed {
 			fmt.Fprintf(&text, "%s was deleted or no longer matches\n", key)
@@ -84,10 +84,11 @@ func (l Lister[R]) printUpdate(c *cli.Context, before, after []R, now time.Time)
 	})
 }
 
-func (l Lister[R]) lines(rows []R, now time.Time) []string {
+// render returns the header and each row, formatted for out.
+func (l Lister[R]) render(out io.Writer, rows []R, now time.Time) []string {
 	var table strings.Builder
-	_ = l.Print(&table, rows, "", now) // a Builder cannot fail
-	return strings.SplitAfter(table.String(), "\n")
+	_ = l.Print(output.Redirect(output.CutMessages(out), &table), rows, "", now) // a Builder cannot fail
+	return output.SplitRows(table.String())
 }
 
 // diff returns the indexes of the new and changed rows, and the keys of the removed ones.

@@ -69,7 +69,7 @@ func printChanges(out io.Writer, changes []delivery.DeploymentChange) error {
 			if c.Cluster != "" {
 				name = c.Workspace + "/" + c.Cluster
 			}
-			detail := output.Wrap(output.OrDash(changeText(c)), output.WidthDetail)
+			detail := output.WrapCell(table, output.OrDash(changeText(c)), output.WidthDetail)
 			fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", c.Action, name, output.OrDash(c.Namespace), detail[0])
 			for _, line := range detail[1:] {
 				fmt.Fprintf(table, "\t\t\t%s\n", line)

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"text/tabwriter"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -24,14 +23,16 @@ const (
 	FormatTable = "table"
 	FormatJSON  = "json"
 	FormatYAML  = "yaml"
+	// FormatWide is a table that is not fitted to the terminal. A command may add columns to it.
+	FormatWide = "wide"
 )
 
 // Formats are the values of --output.
-var Formats = []string{FormatTable, FormatJSON, FormatYAML}
+var Formats = []string{FormatTable, FormatWide, FormatJSON, FormatYAML}
 
 // Flag returns --output.
 func Flag() cli.Flag {
-	return &cli.StringFlag{Name: FlagName, Aliases: []string{"o"}, Value: FormatTable, Usage: "output format: table, json or yaml"}
+	return &cli.StringFlag{Name: FlagName, Aliases: []string{"o"}, Value: FormatTable, Usage: "output format: table, wide, json or yaml"}
 }
 
 // List is the JSON and YAML form of a list. Its key is items, as in Kubernetes.
@@ -47,15 +48,15 @@ func NewList[T any](list []T) List[T] {
 	return List[T]{Items: list}
 }
 
-// Format returns the validated value of --output.
+// Format returns the validated value of --output. Both kinds of table are FormatTable.
 func Format(c *cli.Context) (string, error) {
 	switch f := c.String(FlagName); f {
 	case FormatTable, FormatJSON, FormatYAML:
 		return f, nil
-	case "":
+	case "", FormatWide:
 		return FormatTable, nil
 	default:
-		return "", exit.Usagef("--%s is %.32q: it must be %s, %s or %s", FlagName, f, FormatTable, FormatJSON, FormatYAML)
+		return "", exit.Usagef("--%s is %.32q: it must be %s, %s, %s or %s", FlagName, f, FormatTable, FormatWide, FormatJSON, FormatYAML)
 	}
 }
 
@@ -74,6 +75,9 @@ func Print(c *cli.Context, value any, table func(io.Writer) error) error {
 	case FormatYAML:
 		return WriteYAML(c.App.Writer, value)
 	}
+	if c.String(FlagName) == FormatWide {
+		return table(unlimited(c.App.Writer))
+	}
 	return table(c.App.Writer)
 }
 
@@ -85,13 +89,6 @@ func WriteYAML(out io.Writer, value any) error {
 	}
 	_, err = out.Write(text)
 	return err
-}
-
-// Table aligns rows whose cells are separated by tabs.
-func Table(out io.Writer, rows func(io.Writer)) error {
-	table := tabwriter.NewWriter(out, 0, 8, 3, ' ', 0)
-	rows(table)
-	return table.Flush()
 }
 
 // EmptyList reports that a workspace, or the hub, has no objects of a kind.

@@ -25,7 +25,11 @@ func (t *Text) Line(format string, args ...any) {
 
 // Wrapped prints text on several lines. first is the prefix of the first line, and rest that of the others.
 func (t *Text) Wrapped(first, rest, text string) {
-	for i, line := range Wrap(text, WidthLine-len(first)) {
+	lines := Wrap(text, WidthLine-len(first))
+	if width := terminalOf(t.Out).Width(); width > 0 {
+		lines = wrapToColumns(text, min(width, WidthLine)-max(len(first), len(rest)))
+	}
+	for i, line := range lines {
 		if i == 0 {
 			t.Line("%s%s", first, line)
 		} else {

@@ -4,13 +4,13 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/mattn/go-runewidth"
+
 	"github.com/rancher/fleet/pkg/internal/runtime/lazyregexp"
 )
 
 // Widths of what people read, in characters. JSON and YAML have everything whole.
 const (
-	// WidthCell is how much of a text a list shows.
-	WidthCell = 100
 	// WidthID is how much of an ID a list shows, enough to tell two apart.
 	WidthID = 14
 	// WidthDetail is the width of a column that has the longest text of its table.
@@ -32,17 +32,44 @@ var atoms = lazyregexp.New("(?:`[^`]*`|[^\\s`])+|`")
 
 // Wrap breaks text into lines of the given width. A longer word stays whole.
 func Wrap(text string, width int) []string {
+	return fill(atoms.FindAllString(text, -1), " ", width, utf8.RuneCountInString)
+}
+
+// wrapToColumns is Wrap for a terminal, on which a character takes up to two columns.
+func wrapToColumns(text string, width int) []string {
+	if runewidth.StringWidth(text) <= width {
+		return []string{text}
+	}
+	return fill(atoms.FindAllString(text, -1), " ", width, runewidth.StringWidth)
+}
+
+// cutToColumns cuts text between words, so that a part of a name is not taken for the name. It cuts a word only if not even
+// the first one fits.
+func cutToColumns(text string, width int) string {
+	const ellipsis = " …"
+	if runewidth.StringWidth(text) <= width {
+		return text
+	}
+	start := wrapToColumns(text, width-runewidth.StringWidth(ellipsis))[0]
+	return runewidth.Truncate(start+ellipsis, width, "…")
+}
+
+// fill puts as many words in each line as fit.
+func fill(words []string, separator string, width int, measure func(string) int) []string {
 	var lines []string
 	line, length := "", 0
-	for _, word := range atoms.FindAllString(text, -1) {
-		n := utf8.RuneCountInString(word)
-		if length > 0 && length+1+n > width {
-			lines, line, length = append(lines, line), "", 0
+	for _, word := range words {
+		n := measure(word)
+		if line != "" && length+len(separator)+n > width {
+			lines = append(lines, line)
+			line, length = "", 0
 		}
-		if length > 0 {
-			line, length = line+" ", length+1
+		if line != "" {
+			line += separator
+			length += len(separator)
 		}
-		line, length = line+word, length+n
+		line += word
+		length += n
 	}
 	return append(lines, line)
 }

@@ -23,7 +23,7 @@ func printDecided(out io.Writer, r explain.Request, cluster *fleet.Cluster) erro
 		row("cluster UID", r.ClusterUID)
 		row("sent by", r.Requester)
 		row("token", r.Token)
-		for i, line := range output.Wrap(output.WithReason(r.Reason, r.Message), output.WidthLine) {
+		for i, line := range output.WrapCell(table, output.WithReason(r.Reason, r.Message), output.WidthLine) {
 			row([]string{"hub status", ""}[min(i, 1)], line)
 		}
 		if r.NewCluster != "" {

@@ -63,7 +63,8 @@ func listRequests(c *cli.Context) error {
 					output.Note(c, "The output is incomplete: listing %s: %v", kind, err)
 				}
 			}
-			if hint := nextStepHint(rows); hint != "" && c.String(output.FlagName) == output.FormatTable {
+			format, _ := output.Format(c)
+			if hint := nextStepHint(rows); hint != "" && format == output.FormatTable {
 				output.Note(c, "%s", hint)
 			}
 		},
@@ -85,8 +86,8 @@ func printRequests(out io.Writer, rows []explain.Request, namespace string, pend
 			if r.NewCluster != "" {
 				cluster = "new: " + r.NewCluster
 			}
-			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", r.Workspace, r.Name, output.OrDash(output.Truncate(output.Printable(cluster, output.MaxName), output.MaxWord)),
-				output.Truncate(output.Printable(r.ClientID, output.MaxWord), output.WidthID), output.OrDash(output.Truncate(output.Printable(r.Token, output.MaxWord), output.WidthID*2)), output.OrDash(output.Printable(r.Reason, output.MaxWord)),
+			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", r.Workspace, r.Name, output.OrDash(output.Printable(cluster, output.MaxName)),
+				output.Truncate(output.Printable(r.ClientID, output.MaxWord), output.WidthID), output.OrDash(output.Printable(r.Token, output.MaxName)), output.OrDash(output.Printable(r.Reason, output.MaxWord)),
 				output.Age(r.Created, now))
 		}
 	})

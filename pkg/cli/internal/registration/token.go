@@ -186,7 +186,7 @@ func printTokens(out io.Writer, rows []TokenRow, namespace string, now time.Time
 		fmt.Fprintln(table, "WORKSPACE\tNAME\tSTATE\tEXPIRES\tVALID FOR\tSECRET\tNOTE")
 		for _, r := range rows {
 			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", r.Workspace, r.Name, output.Printable(r.shownState(), output.MaxWord), output.Until(r.Expires, now),
-				output.Truncate(output.Printable(r.limits(), output.MaxSentence), output.WidthDetail), output.OrDash(r.Secret), output.OrDash(output.Shorten(r.Message, output.WidthCell)))
+				output.Printable(r.limits(), output.MaxSentence), output.OrDash(r.Secret), output.OrDash(output.Shorten(r.Message, output.MaxError)))
 		}
 	})
 }
