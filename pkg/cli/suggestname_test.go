@@ -30,7 +30,7 @@ func TestSuggestionsForNames(t *testing.T) {
 				for _, verb := range group.Subcommands {
 					command := group.Name + " " + verb.Name
 					// The first takes a new name, and the second needs a hub that has recovery enabled.
-					isExempt := command == "token create" || command == "cluster recover" || command == "bundle wait"
+					isExempt := command == "token create" || command == "cluster recover"
 					if strings.Contains(verb.ArgsUsage, "NAME") && !isExempt {
 						_, _, errOut := typed(strings.Fields(command + " stroe " + arguments[command])...)
 						assert.Contains(t, errOut, "did you mean store?", command)

@@ -158,7 +158,9 @@ func waitForBundles(c *cli.Context) error {
 	}
 	wait.Selector = c.String(flags.Selector)
 	for _, arg := range args {
-		wait.Names = append(wait.Names, types.NamespacedName{Namespace: cmp.Or(arg.Workspace, wait.Workspace), Name: arg.Name})
+		arg.Workspace = cmp.Or(arg.Workspace, wait.Workspace)
+		wait.Names = append(wait.Names, types.NamespacedName{Namespace: arg.Workspace, Name: arg.Name})
+		h.NoteIfMisspelled(c, hub.Bundles, arg)
 	}
 	return runAndPrintWait(c, wait)
 }
