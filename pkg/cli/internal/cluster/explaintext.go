@@ -80,7 +80,7 @@ func printSteps(t *output.Text, steps []explain.Step) {
 	t.Table(func(table io.Writer) {
 		fmt.Fprintln(table, "STEP\tSTATE\tSINCE\tAGE\tDETAIL")
 		for _, s := range steps {
-			detail := output.Wrap(shortenCommands(output.OrDash(output.WithReason(explain.DisplayName(s.Reason), s.Detail))), output.WidthDetail)
+			detail := output.WrapCell(table, shortenCommands(output.OrDash(output.WithReason(explain.DisplayName(s.Reason), s.Detail))), output.WidthDetail)
 			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", s.Title(), s.State.Title(), output.Timestamp(s.Since), output.Age(s.Since, t.Now), detail[0])
 			for _, line := range detail[1:] {
 				fmt.Fprintf(table, "\t\t\t\t%s\n", line)
@@ -104,7 +104,7 @@ func printIdentity(t *output.Text, id *explain.Identity) {
 			fmt.Fprintf(table, "  heartbeats\tfrom pod %s\n  \tkey %s, token %s\n", id.Instance, output.OrDash(id.Key), id.Token)
 		}
 		if id.Note != "" {
-			for i, line := range output.Wrap(id.Note, output.WidthLine) {
+			for i, line := range output.WrapCell(table, id.Note, output.WidthLine) {
 				fmt.Fprintf(table, "  %s\t%s\n", []string{"note", ""}[min(i, 1)], line)
 			}
 		}

@@ -88,7 +88,7 @@ func printRollout(t *output.Text, r delivery.Rollout) {
 		_, _ = fmt.Fprintln(table, "PARTITION\tCLUSTERS\tWAITING\tUNAVAILABLE\tMAX UNAVAILABLE"+stage("STATE", "APPROVED BY"))
 		for _, p := range r.Partitions {
 			clusters := fmt.Sprint(p.Clusters-p.NeverConnected) + verdict.NeverConnectedSuffix(p.NeverConnected)
-			_, _ = fmt.Fprintf(table, "%s\t%s\t%d\t%d\t%d%s\n", output.Truncate(p.Name, output.MaxWord), clusters,
+			_, _ = fmt.Fprintf(table, "%s\t%s\t%d\t%d\t%d%s\n", p.Name, clusters,
 				p.Waiting, p.Unavailable-p.Waiting, p.MaxUnavailable, stage(string(p.State), p.ApprovedBy))
 		}
 	})
@@ -107,8 +107,8 @@ func printBundleClusters(t *output.Text, list []delivery.Cluster) {
 	t.Table(func(table io.Writer) {
 		fmt.Fprintln(table, "CLUSTER\tSTATE\tSTEP\tPARTITION\tDEPLOYED\tWAITING FOR")
 		for _, c := range list {
-			waits := output.Wrap(output.OrDash(c.WaitsFor), output.WidthDetail)
-			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", clusterName(c), clusterStateCell(c), cmp.Or(rolloutSteps[c.Step], c.Step, "-"), output.OrDash(output.Truncate(c.Partition, output.WidthID*2)),
+			waits := output.WrapCell(table, output.OrDash(c.WaitsFor), output.WidthDetail)
+			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", clusterName(c), clusterStateCell(c), cmp.Or(rolloutSteps[c.Step], c.Step, "-"), output.OrDash(c.Partition),
 				deployedCell(c), waits[0])
 			for _, line := range waits[1:] {
 				fmt.Fprintf(table, "\t\t\t\t\t%s\n", line)
