@@ -5,14 +5,17 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/kube/kubetest"
 	"github.com/rancher/fleet/pkg/names"
 )
 
@@ -53,6 +56,60 @@ func TestARepairRestoresEachObjectAndKeepsTheRest(t *testing.T) {
 			j.assertRestricted()
 		}
 	})
+}
+
+func TestARepairStartsAnAgentThatIsScaledToZero(t *testing.T) {
+	withAndWithoutRecord(t, "two replicas", func(t *testing.T, j *joining) {
+		j.join("agent.replicas=2")
+		deployment := j.deployment()
+		deployment.Spec.Replicas = new(int32(0))
+		j.Put(deployment)
+
+		require.NoError(t, j.add(""))
+
+		assert.Contains(t, j.log, "it is scaled to zero")
+		assert.EqualValues(t, 2, *j.deployment().Spec.Replicas)
+		assert.Empty(t, j.hub.Writes())
+	})
+}
+
+func TestARepairAdoptsObjectsWithoutHelmMetadata(t *testing.T) {
+	j := newJoining(t)
+	j.join("")
+	j.forgetRelease()
+	account := j.Object("ServiceAccount", j.namespace, names.AgentAccount)
+	account.SetLabels(nil)
+	account.SetAnnotations(nil)
+	uid := j.Put(account).GetUID()
+	j.loseBinding()
+
+	require.NoError(t, j.add(""))
+
+	account = j.Object("ServiceAccount", j.namespace, names.AgentAccount)
+	assert.Equal(t, uid, account.GetUID())
+	assert.Equal(t, "fleet-agent", account.GetAnnotations()[releaseNameAnnotation])
+	assert.NotNil(t, j.Object("ClusterRoleBinding", "", chartRolePrefix+"-binding"))
+}
+
+func TestARepairStopsWaitingForAPodOnALostNode(t *testing.T) {
+	j := newJoining(t)
+	j.join("")
+	j.Put(&coordinationv1.Lease{
+		TypeMeta:   metav1.TypeMeta{APIVersion: "coordination.k8s.io/v1", Kind: "Lease"},
+		ObjectMeta: metav1.ObjectMeta{Namespace: j.namespace, Name: names.AgentElectionLease},
+	})
+	// A foreground deletion never finishes while the Pod exists.
+	j.Intercept(func(_ http.ResponseWriter, r *http.Request) bool {
+		call, _ := kubetest.ParseCall(r)
+		return call.On("delete", "apps/deployments") && strings.Contains(string(call.Body), "Foreground")
+	})
+	op := j.newOperation()
+	op.Timeout = 4 * time.Second
+
+	require.NoError(t, op.stopForRepair(t.Context()))
+
+	assert.Nil(t, j.Object("Deployment", j.namespace, names.AgentDeployment))
+	assert.NotNil(t, j.Object("Lease", j.namespace, names.AgentElectionLease), "the old Pod may still be leading")
 }
 
 func TestAnIntactAgentOnlyGetsAToken(t *testing.T) {
