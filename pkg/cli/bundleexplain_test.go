@@ -130,6 +130,7 @@ func TestExplainCommands(t *testing.T) {
 			}
 			r.deployments.Add(bd)
 			r.settle()
+			assert.Contains(t, r.serve().openDashboard()("/bundles/fleet-default/app"), "This list is incomplete")
 			r.asBothRoles(func() {
 				assert.Contains(t, commandOutput(t, 0, "bundle explain app"), "this list may be truncated")
 				assert.Contains(t, commandOutput(t, 0, "bundle resources app -o json"), `"truncated": true`)

@@ -183,7 +183,7 @@ func TestBundleListOfOneCluster(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		h := hubAfterIncident(t)
 		h.put("Cluster", aCluster("fleet-default", "joining"))
-		const app, redis = `fleet-default app Ready, rolled back aaaaaaaa - \S+Z \(\d+m ago\) to revision 1`, `team redis ErrApplied - 7.0.1 \S+Z \(\d+m ago\) exceeded quota`
+		const app, redis = `fleet-default app Ready, rolled back aaaaaaaa - \S+Z \(\d+m ago\) rolled back to aaaaaaaa`, `team redis ErrApplied - 7.0.1 \S+Z \(\d+m ago\) exceeded quota`
 		for flags, want := range map[string]string{
 			"edge-1":                  "^WORKSPACE NAME STATE COMMIT CHART APPLIED MESSAGE " + app + "$",
 			"fleet-default/edge-2":    redis + " " + app + "$",

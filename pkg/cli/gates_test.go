@@ -46,7 +46,7 @@ func (h *testHub) userOf(action stages.Action, bundle, partition string) string 
 
 func TestGitRepoApprove(t *testing.T) {
 	h := newGatedHub(t)
-	assert.Contains(t, commandOutput(t, 0, "gitrepo approve shop --dry-run"), "app9 prod 2 abcdef0123 - failed is left out: RolloutFailed soaking is left out")
+	assert.Contains(t, commandOutput(t, 0, "gitrepo approve shop --dry-run"), "app9 prod 2 abcdef01 - failed is left out: RolloutFailed soaking is left out")
 	assert.Contains(t, commandOutput(t, 1, "gitrepo approve shop --yes --commit 1234567 --timeout 10ms"), "it is at commit abcdef0123, not 1234567")
 	assert.Contains(t, commandOutput(t, 1, "gitrepo approve shop --yes --partition canary"), `no bundle has a partition "canary" with an approval`)
 	assert.Empty(t, h.userOf(stages.Approve, "app0", "prod"))

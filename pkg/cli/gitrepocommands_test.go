@@ -236,9 +236,9 @@ func TestGitRepoHistoryCountsACommitThatChangedNoBundle(t *testing.T) {
 	editApp(func(b *fleet.Bundle) {
 		b.Status.History = []fleet.RevisionStatus{{Clusters: 2, RevisionInfo: fleet.RevisionInfo{Revision: 1, Outcome: fleet.RevisionReady, CommitInfo: fleet.CommitInfo{Commit: "0000000"}}}}
 	})(h)
-	assert.Regexp(t, "abcdef0123 - 0 0 .*0000000 Ready 2 1", commandOutput(t, 0, "gitrepo history apps"))
+	assert.Regexp(t, "abcdef01 - 0 0 .*0000000 Ready 2 1", commandOutput(t, 0, "gitrepo history apps"))
 	editRepo(func(r *fleet.GitRepo) { readyStatus(&r.Status) })(h)
-	assert.Regexp(t, "abcdef0123 - 2 0 .*0000000 Ready 0 1", commandOutput(t, 0, "gitrepo history apps"))
+	assert.Regexp(t, "abcdef01 - 2 0 .*0000000 Ready 0 1", commandOutput(t, 0, "gitrepo history apps"))
 }
 
 func TestGitRepoSyncPauseAndResume(t *testing.T) {

@@ -135,7 +135,7 @@ func TestCommandsNameTheBundlesThatAreStillRolledBack(t *testing.T) {
 	for line, code := range map[string]int{"gitrepo sync apps": 0, "gitrepo history apps": 0, "gitrepo explain apps": 0, "gitrepo wait apps --commit abcdef0": 1} {
 		assert.Contains(t, commandOutput(t, code, line), "Bundle app is still rolled back, until a new version changes it. To deploy its current version, run "+command, line)
 	}
-	assert.Contains(t, commandOutput(t, 0, "gitrepo history apps"), "abcdef0123 Partly rolled back")
+	assert.Contains(t, commandOutput(t, 0, "gitrepo history apps"), "abcdef01 Partly rolled back")
 	assert.Contains(t, commandOutput(t, 0, "status"), "Still rolled back app: until a new version changes each, or until "+command)
 	assert.Contains(t, commandOutput(t, 1, "bundle wait app --commit abcdef0"), "`fleet bundle rollback fleet-default/app --undo`")
 }

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -33,6 +34,7 @@ import (
 	"github.com/rancher/fleet/pkg/internal/rollout/pause"
 	"github.com/rancher/fleet/pkg/internal/rollout/restorepause"
 	"github.com/rancher/fleet/pkg/internal/rollout/revision"
+	"github.com/rancher/fleet/pkg/internal/status/shortcause"
 	"github.com/rancher/fleet/pkg/kube/kubetest"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/summary"
@@ -66,6 +68,8 @@ type simulatedAgent struct {
 	// isStopped is set while it does nothing. crashing and failing name a bundle whose Pod crashes, or that cannot be applied.
 	isStopped         bool
 	crashing, failing string
+	// unready has the workload of each bundle whose version 2 does not become ready.
+	unready map[string]fleet.NonReadyStatus
 }
 
 // manualController has no events: the test calls its handler.
@@ -183,7 +187,7 @@ func (r *rolloutHub) appOn(cluster string) *fleet.BundleDeployment {
 	return r.deployments.Live(names.ClusterNamespace(testWorkspace, cluster), "app")
 }
 
-// define writes a version of a Bundle, as its source would. spec has further fields, as YAML. Only app belongs to the source.
+// define writes a version of a Bundle, as its source would. spec has further fields, as YAML. Only app and app-* belong to the source.
 func (r *rolloutHub) define(name string, version int, spec string) {
 	b := cmp.Or(r.bundles.Live(testWorkspace, name), &fleet.Bundle{ObjectMeta: metav1.ObjectMeta{
 		Namespace: testWorkspace, Name: name, Finalizers: []string{names.BundleFinalizer}, CreationTimestamp: metav1.Now(),
@@ -203,11 +207,13 @@ func (r *rolloutHub) define(name string, version int, spec string) {
 	} else {
 		b.Spec.Resources = []fleet.BundleResource{{Name: "app.yaml", Content: fmt.Sprint(configMapYAML, "# ", version)}}
 	}
-	if name == "app" && !r.isHelmOp {
+	if belongsToSource(name) && !r.isHelmOp {
 		b.Labels = map[string]string{fleet.RepoLabel: "apps", fleet.CommitLabel: strings.Repeat(fmt.Sprint(version), 40)}
 	}
 	r.bundles.Add(b)
 }
+
+func belongsToSource(bundle string) bool { return strings.HasPrefix(bundle+"-", "app-") }
 
 // push defines a version of app, and lets the hub and the agents react.
 func (r *rolloutHub) push(version int, spec string) {
@@ -274,6 +280,7 @@ func (a *simulatedAgent) report(bd *fleet.BundleDeployment) {
 	case mayApply && a.failing == bd.Name:
 		status.Attempt = &fleet.DeploymentAttempt{DeploymentID: bd.Spec.DeploymentID, Final: true}
 		conditions.SetCondition(&status.Conditions, fleet.BundleDeploymentConditionDeployed, corev1.ConditionFalse, "", "no such kind", time.Now())
+		status.ShortError = shortcause.Report(errors.New("no such kind"), "no such kind")
 	case mayApply:
 		status.Attempt, status.Conditions = nil, nil
 		status.AppliedDeploymentID = bd.Spec.DeploymentID
@@ -283,8 +290,11 @@ func (a *simulatedAgent) report(bd *fleet.BundleDeployment) {
 		return
 	}
 	status.Ready, status.NonModified, status.NonReadyStatus = true, true, nil
+	if workload, found := a.unready[bd.Name]; found && revision.Of(bd, status.AppliedDeploymentID, nil) == 2 {
+		status.Ready, status.NonReadyStatus = false, []fleet.NonReadyStatus{workload}
+	}
 	if a.crashing == bd.Name {
-		workload := fleet.NonReadyStatus{Kind: "Deployment", Name: "web", PodReason: "CrashLoopBackOff"}
+		workload := fleet.NonReadyStatus{Kind: "Deployment", Name: "web", PodReason: "CrashLoopBackOff", ShortCause: "web is in CrashLoopBackOff"}
 		workload.Summary.Message = []string{"Pod web-1: CrashLoopBackOff"}
 		status.Ready, status.NonReadyStatus = false, []fleet.NonReadyStatus{workload}
 	}
@@ -292,8 +302,8 @@ func (a *simulatedAgent) report(bd *fleet.BundleDeployment) {
 
 // sourceStatus returns the status that the GitRepo's and the HelmOp's controllers have in common.
 func (r *rolloutHub) sourceStatus() (status fleet.StatusBase) {
-	bundles := []*fleet.Bundle{r.app()}
-	deployments := slices.DeleteFunc(r.deployments.all(), func(bd *fleet.BundleDeployment) bool { return bd.Name != "app" })
+	bundles := slices.DeleteFunc(r.bundles.all(), func(b *fleet.Bundle) bool { return !belongsToSource(b.Name) })
+	deployments := slices.DeleteFunc(r.deployments.all(), func(bd *fleet.BundleDeployment) bool { return !belongsToSource(bd.Name) })
 	value := corev1.ConditionFalse
 	isReady, message := summary.Aggregate(&status, bundles, deployments)
 	if isReady {

@@ -46,17 +46,18 @@ func TestSuggestionsForNames(t *testing.T) {
 				code int
 				want string
 			}{
-				"bundle list --cluster egde":               {1, "edge"},
-				"changes --cluster egde":                   {1, "edge"},
-				"bundle resources app --cluster egde":      {1, "fleet-default/edge"},
-				"bundle skip-soak app --partition frist":   {1, "first"},
-				"migrate accept apps --bundle ap":          {1, "app"},
-				"bundlediff --bundle ap":                   {1, "app"},
-				"dump -n fleet-default --gitrepo aps -p -": {1, "apps"},
-				"cluster explain bnech":                    {1, "lab/bench"},
-				"bundle list -n fleet-defualt":             {0, "fleet-default"},
-				"pause -n fleet-defualt":                   {1, "fleet-default"},
-				"bundle list --context hbu":                {1, "hub"},
+				"bundle list --cluster egde":                                               {1, "edge"},
+				"changes --cluster egde":                                                   {1, "edge"},
+				"bundle resources app --cluster egde":                                      {1, "fleet-default/edge"},
+				"bundle skip-soak app --partition frist":                                   {1, "first"},
+				"migrate accept apps --bundle ap":                                          {1, "app"},
+				"gitrepo approve apps --partition rets":                                    {1, "rest"},
+				"bundlediff --bundle ap":                                                   {1, "app"},
+				"dump -n fleet-default --gitrepo aps -p -":                                 {1, "apps"},
+				"cluster explain bnech":                                                    {1, "lab/bench"},
+				"bundle list -n fleet-defualt":                                             {0, "fleet-default"},
+				"pause -n fleet-defualt":                                                   {1, "fleet-default"},
+				"bundle list --context hbu":                                                {1, "hub"},
 				"gitrepo add https://127.0.0.1/new --branch main --cluster egde --dry-run": {0, "edge"},
 			} {
 				assert.Contains(t, commandOutput(t, c.code, line), "did you mean "+c.want+"?", line)

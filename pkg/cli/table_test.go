@@ -146,7 +146,7 @@ func failingBundle(name, message string) *fleet.Bundle {
 func TestMessagesAreCutOnlyOnATerminal(t *testing.T) {
 	h := newTestHub(t, "")
 	h.put("Bundle", failingBundle("app", "first \x1b[31m"+strings.Repeat("word ", 80)+"last"))
-	for _, command := range []string{"bundle list"} {
+	for _, command := range []string{"bundle list", "status"} {
 		fitted := onTerminal(t, 80, command)
 		assertFits(t, fitted, 80)
 		assert.Contains(t, fitted, "first ?[31m")

@@ -217,7 +217,7 @@ func TestFailuresComeFirst(t *testing.T) {
 			r.agents["edge"].crashing = "zulu"
 			r.settle()
 			r.serve()
-			assert.Regexp(t, "zulu NotReady Pod web-1: "+crashText, commandOutput(t, 0, "status"))
+			assert.Regexp(t, "zulu NotReady web is in "+crashText, commandOutput(t, 0, "status"))
 		},
 		"in status, beside another failure of the same bundle": func(t *testing.T, r *rolloutHub) {
 			r.agents["canary"].failing, r.agents["edge"].crashing = "app", "app"

@@ -10,6 +10,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/internal/status/detail"
+	"github.com/rancher/fleet/pkg/internal/status/plural"
 	"github.com/rancher/fleet/pkg/internal/status/verdict"
 	"github.com/rancher/fleet/pkg/safetext"
 )
@@ -35,12 +36,7 @@ var templateFuncs = template.FuncMap{
 	"brief":        func(text string) string { return plainText(text, 120) },
 	"word":         func(text any) string { return plainText(fmt.Sprint(text), 40) },
 	"split":        strings.Split,
-	"count": func(n int, noun string) string {
-		if n != 1 {
-			noun += "s"
-		}
-		return fmt.Sprint(n, " ", noun)
-	},
+	"count":        plural.Count,
 }
 
 // plainText returns untrusted text as one line, without drift patches and credentials in URLs.

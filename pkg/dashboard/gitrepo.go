@@ -59,6 +59,10 @@ func (m *model) gitRepoPage(workspace, name string, at *url.URL) *gitRepoPage {
 		c := historyEntry{RevisionStatus: fleet.RevisionStatus{Clusters: running[shortCommit(synced.Commit)]}}
 		c.CommitInfo, c.RecordedAt, c.Outcome = synced.CommitInfo, synced.SyncedAt, synced.Outcome
 		c.Badge = outcomeBadge(c.Outcome, deployments, func(d *detail.Deployment) bool { return d.Wanted.Commit == synced.Commit })
+		if synced.OutcomeOfRest != "" {
+			rest := outcomeBadge(synced.OutcomeOfRest, deployments, func(d *detail.Deployment) bool { return d.Wanted.Commit == synced.Commit })
+			c.Badge = badge{State: commithistory.PartlyRolledBack, Level: max(c.Badge.Level, rest.Level)}
+		}
 		if i > 0 && synced.Commit != "" {
 			c.Actions = []action{m.cli.action("Roll back to this commit", "gitrepo rollback", self, "--to", synced.Commit)}
 		}

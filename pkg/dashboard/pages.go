@@ -209,12 +209,21 @@ func (m *model) bundlePage(workspace, name string, at *url.URL) *bundlePage {
 type share struct {
 	Version  string
 	Clusters int
+	// More replaces Version in the last entry of a truncated list. It counts the other versions.
+	More int
 }
 
 func shares(counts map[string]int) (list []share) {
 	for version, count := range counts {
-		list = append(list, share{version, count})
+		list = append(list, share{Version: version, Clusters: count})
 	}
 	slices.SortFunc(list, func(a, b share) int { return cmp.Or(b.Clusters-a.Clusters, cmp.Compare(a.Version, b.Version)) })
-	return list[:min(len(list), namesPerCause)]
+	if len(list) <= namesPerCause {
+		return list
+	}
+	rest := share{More: len(list) - namesPerCause}
+	for _, s := range list[namesPerCause:] {
+		rest.Clusters += s.Clusters
+	}
+	return append(list[:namesPerCause], rest)
 }

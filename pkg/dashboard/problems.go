@@ -26,12 +26,19 @@ const (
 type problem struct {
 	ID, Message string
 	Badge       badge
+	// Headline replaces Message until the row is opened. Advice precedes the commands. Both may be empty.
+	Headline, Advice string
+	recovered        bool
 	// Note follows the names in the heading.
 	Note               string
 	Subjects, Clusters nameList
 	Actions            []action
 	// CrashLog is that of the first BundleDeployment that has one.
 	CrashLog *crashLog
+}
+
+func (p *problem) urgency() verdict.Verdict {
+	return verdict.Verdict{Level: p.Badge.Level, Recovered: p.recovered}
 }
 
 type nameList struct {
@@ -112,14 +119,14 @@ func (a *attention) list() *problemList {
 	if len(l.Shown) == 0 {
 		return nil
 	}
-	slices.SortStableFunc(l.Shown, func(a, b *problem) int { return verdict.WorstFirst(a.Badge.Level, b.Badge.Level) })
+	slices.SortStableFunc(l.Shown, func(a, b *problem) int { return verdict.BrokenFirst(a.urgency(), b.urgency()) })
 	return &l
 }
 
 // addItem adds a source or cluster, unless it is healthy or only in progress.
 func (a *attention) addItem(c *category, kind string, subject link, item overview.Item) {
 	if item.Verdict.Level.NeedsAttention() {
-		c.add(kind, subject, detail.Cause(item.Name, item.Message), problem{Badge: badgeOf(item.Verdict), Message: item.Message}, func() []action {
+		c.add(kind, subject, detail.Cause(item.Name, item.Message), problem{Badge: badgeOf(item.Verdict), Message: item.Message, Headline: item.Verdict.Headline}, func() []action {
 			return []action{a.cli.explain(kind, subject)}
 		})
 	}
@@ -146,9 +153,14 @@ func (a *attention) addDeployments(list []deployment) (explained map[*bundle][]s
 		if !d.level.NeedsAttention() || d.Bundle.Agent || d.Cluster.State == registration.StateRevoked {
 			continue
 		}
-		shown := badgeOf(d.Verdict())
-		cause := fmt.Sprint(d.Detail.Entry.ProblemReason, d.Detail.Entry.WaitReason, d.Detail.Cause)
-		group := a.bundles.add("bundle", d.Bundle.Link, cause, problem{Badge: shown, Message: d.Message}, func() []action {
+		v := d.Verdict()
+		shown := badgeOf(v)
+		p := problem{Badge: shown, Message: d.Message, Headline: v.Headline}
+		if isStopped(d.Bundle) {
+			p.Note = "(rollout stopped)"
+		}
+		cause := fmt.Sprint(d.Detail.Entry.ProblemReason, d.Detail.Entry.WaitReason, d.Detail.Cause, p.Note)
+		group := a.bundles.add("bundle", d.Bundle.Link, cause, p, func() []action {
 			return a.cli.forProblem(d.Bundle)
 		})
 		group.Clusters.add(d.Cluster.Link)
@@ -162,15 +174,29 @@ func (a *attention) addDeployments(list []deployment) (explained map[*bundle][]s
 	return explained
 }
 
+// isStopped reports a failed rollout that was not rolled back, and whose cause a cluster still shows.
+func isStopped(b *bundle) bool {
+	return b.Verdict.State == fleet.BundleReasonRolloutFailed && b.RolledBack == "" && b.Verdict.Headline != ""
+}
+
 func (a *attention) addRollback(b *bundle) {
 	if b.RolledBack != "" {
-		// One command releases all the bundles of a GitRepo.
 		p := problem{Badge: badgeOfState(verdict.RolledBack), Note: "until a new version changes it", Message: b.RolledBack}
 		if b.Verdict.State == fleet.BundleReasonRolloutFailed {
 			p.Badge = badgeOf(b.Verdict)
 			p.Note = "rolled back " + p.Note
 		}
-		a.rollbacks.add("bundle", b.Link, cmp.Or(b.Source.URL, b.Link.URL), p, func() []action {
+		p.recovered = b.Verdict.Recovered
+		cause := cmp.Or(b.Source.URL, b.Link.URL) // one command releases all the bundles of a GitRepo
+		if rollback := b.Detail.Rollback; rollback != nil {
+			p.Headline = rollback.Headline
+			cause += rollback.Cause + rollback.FailedOn
+			if rollback.Automatic {
+				p.Note = "" // the headline says it
+				p.Advice = "Push a fix. Undoing the rollback deploys the failed version again."
+			}
+		}
+		a.rollbacks.add("bundle", b.Link, cause, p, func() []action {
 			return a.cli.forProblem(b)
 		})
 	}
@@ -182,6 +208,9 @@ func (a *attention) addBundles(bundles []*bundle, deployments []deployment) {
 	for _, b := range bundles {
 		a.addRollback(b)
 		known := explained[b]
+		if isStopped(b) && len(known) > 0 {
+			known = append(known, fleet.BundleReasonRolloutFailed)
+		}
 		if b.RolledBack != "" {
 			known = append(known, verdict.RolledBack, fleet.BundleReasonRolloutFailed)
 		}
@@ -193,7 +222,7 @@ func (a *attention) addBundles(bundles []*bundle, deployments []deployment) {
 			})
 		}
 		if b.Verdict.Level.NeedsAttention() && !slices.Contains(known, b.Verdict.State) {
-			a.bundles.add("bundle", b.Link, detail.Cause(b.Name, b.Message), problem{Badge: badgeOf(b.Verdict), Message: b.Message}, func() []action {
+			a.bundles.add("bundle", b.Link, detail.Cause(b.Name, b.Message), problem{Badge: badgeOf(b.Verdict), Message: b.Message, Headline: b.Verdict.Headline}, func() []action {
 				return a.cli.forProblem(b)
 			})
 		}

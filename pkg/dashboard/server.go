@@ -16,6 +16,7 @@ import (
 	"strings"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/internal/runtime/suggest"
 	"github.com/rancher/fleet/pkg/overview"
 )
 
@@ -64,6 +65,26 @@ func (p page) Unlisted() string {
 		return "Unknown: you have " + why + "."
 	}
 	return ""
+}
+
+// ClosestNames suggests objects for the page of one that does not exist.
+func (p page) ClosestNames() string {
+	var known []string
+	switch p.Resource {
+	case fleet.ClusterResourceName:
+		for i := range p.Snapshot.Clusters {
+			known = append(known, p.Snapshot.Clusters[i].Namespace+"/"+p.Snapshot.Clusters[i].Name)
+		}
+	case fleet.BundleResourceName:
+		for _, b := range p.Snapshot.Bundles {
+			known = append(known, b.Workspace+"/"+b.Name)
+		}
+	case fleet.GitRepoResourceName:
+		for _, repo := range p.Snapshot.GitRepos {
+			known = append(known, repo.Workspace+"/"+repo.Name)
+		}
+	}
+	return suggest.Names(p.Title, known)
 }
 
 // Listen opens a port on loopback. The dashboard has no login, so the address is not configurable.

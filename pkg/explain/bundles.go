@@ -17,6 +17,8 @@ type BundleProblem struct {
 	State      string `json:"state"`
 	Message    string `json:"message,omitempty"`
 	RolledBack string `json:"rolledBack,omitempty"`
+	// NotReached is set if the bundle is rolled back, and the rejected version is not known to have reached this cluster.
+	NotReached bool `json:"notReached,omitempty"`
 	// Verdict is what text shows. Health has its state if that is not the BundleDeployment's.
 	Verdict verdict.Verdict `json:"verdict,omitzero"`
 	Health  bdstatus.Health `json:"health,omitzero"`
@@ -29,6 +31,9 @@ func (v *view) nextOfBundles() string {
 		state, more := cmp.Or(b.Verdict.State, b.State), ""
 		if state == string(fleet.Ready) {
 			state = "rolled back"
+			if b.NotReached {
+				state += " on other clusters"
+			}
 		}
 		if len(v.Bundles) > 1 {
 			more = fmt.Sprintf(", and %d more need attention", len(v.Bundles)-1)

@@ -18,6 +18,7 @@ import (
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/internal/release/workload/workloadtest"
 	"github.com/rancher/fleet/pkg/internal/runtime/memnet/bubbletest"
+	"github.com/rancher/fleet/pkg/internal/status/shortcause"
 	"github.com/rancher/fleet/pkg/kube/kubetest"
 )
 
@@ -118,6 +119,7 @@ func TestRefusedPodFailsTheDeploymentWithItsCause(t *testing.T) {
 		})
 		_, err := w.deployer().Deploy(t.Context(), raw("app", "{apiVersion: v1, kind: Pod, metadata: {name: task}}"))
 		assert.ErrorContains(t, err, s.Cause, s.Cell)
+		assert.Equal(t, `pods "task" is forbidden: `+s.Cause, shortcause.Of(err), s.Cell)
 	}
 }
 
@@ -158,6 +160,7 @@ func TestFailedJobKeepsTheCauseOfItsDeletedPod(t *testing.T) {
 			job.Options.Helm = &fleet.HelmOptions{TimeoutSeconds: 60, WaitForJobs: true}
 			_, err := w.deployer().Deploy(ctx, job)
 			assert.ErrorContains(t, err, "job task failed: DeadlineExceeded: Pod task-0: ImagePullBackOff")
+			assert.Equal(t, "cannot pull an image", shortcause.Of(err))
 		})
 	}
 }

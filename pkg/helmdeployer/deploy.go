@@ -16,6 +16,7 @@ import (
 	"github.com/rancher/fleet/pkg/helmdeployer/internal/helmaction"
 	"github.com/rancher/fleet/pkg/helmdeployer/render"
 	"github.com/rancher/fleet/pkg/internal/sources/sops"
+	"github.com/rancher/fleet/pkg/internal/status/shortcause"
 )
 
 // operation holds the inputs and clients of one deployment.
@@ -103,6 +104,9 @@ func (d Guarded) Deploy(ctx context.Context, safeguards Safeguards, job Job) (_ 
 func (op *operation) wrap(err error) error {
 	if len(op.plain.Warnings) > 0 { // the likely cause
 		err = fmt.Errorf("%w; %s", err, op.plain.Warnings[0])
+	}
+	if shortcause.Of(err) == "" || len(op.plain.Warnings) > 0 {
+		err = shortcause.With(err, err.Error())
 	}
 	return fmt.Errorf("release %s/%s: %w", op.owner.Namespace, op.owner.Name, err)
 }

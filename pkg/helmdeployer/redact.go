@@ -14,6 +14,7 @@ import (
 
 	"github.com/rancher/fleet/pkg/internal/runtime/lazyregexp"
 	"github.com/rancher/fleet/pkg/internal/sources/sops"
+	"github.com/rancher/fleet/pkg/internal/status/shortcause"
 )
 
 // generatedName matches the suffix that kustomize gives a generated Secret or ConfigMap, which is an unkeyed digest of its data.
@@ -58,6 +59,10 @@ func (r redactor) withoutDigests(text string) string {
 
 func (r redactor) text(text string) string { return r.secrets.Redact(r.withoutDigests(text)) }
 
+func (r redactor) error(err error) error {
+	return redactedError{shortcause.With(err, r.text(shortcause.Of(err))), r.text(err.Error())}
+}
+
 // Decrypted reports whether the release has values from encrypted files.
 func (r Release) Decrypted() bool { return r.redactor.decrypted }
 
@@ -69,7 +74,7 @@ func (r Release) RedactError(err error) error {
 	if !r.Decrypted() {
 		return err
 	}
-	return redactedError{err, r.Redact(err.Error())}
+	return r.redactor.error(err)
 }
 
 // RedactName is Redact for the name of an object. It hides only long values, and digests of values.
@@ -116,7 +121,7 @@ func (r *redactor) protect() func(*error) {
 			panic(r.text(fmt.Sprint(cause)))
 		}
 		if *err != nil {
-			*err = redactedError{*err, r.text((*err).Error())}
+			*err = r.error(*err)
 		}
 	}
 }

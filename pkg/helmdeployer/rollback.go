@@ -1,6 +1,7 @@
 package helmdeployer
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/rancher/fleet/pkg/helmdeployer/cluster"
 	"github.com/rancher/fleet/pkg/helmdeployer/history"
 	"github.com/rancher/fleet/pkg/helmdeployer/internal/helmaction"
+	"github.com/rancher/fleet/pkg/internal/status/shortcause"
 )
 
 var errRollbackFailed = errors.New("the failed deployment could not be rolled back")
@@ -77,6 +79,9 @@ func (op *operation) rollback(failure error, before snapshot, unlock func()) err
 		op.retainMovingObjects(target)
 	}
 	op.client.Receivers = nil // another bundle must not make the rollback fail
+	if hookErr := op.client.HookError(); hookErr != nil {
+		failure = shortcause.With(failure, cmp.Or(shortcause.Of(hookErr), hookErr.Error()))
+	}
 	var outcome string
 	var err error
 	switch chosen.action {

@@ -6,13 +6,13 @@ import (
 	"sync"
 
 	"github.com/rancher/wrangler/v3/pkg/generic"
-	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/keymutex"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/internal/status/shortcause"
 )
 
 // statusTries bounds how often a conflict is answered with a fresh read. More than a handful in a row means that someone
@@ -111,7 +111,7 @@ func (w *statusWrites[T]) record(cache generic.CacheInterface[T], obj T) {
 func withStatus[T generic.RuntimeMetaObject, S any](obj T, status func(T) *S, mutate func(*S)) (T, bool) {
 	changed := obj.DeepCopyObject().(T)
 	mutate(status(changed))
-	return changed, !equality.Semantic.DeepEqual(status(obj), status(changed))
+	return changed, !shortcause.IsStored(status(obj), status(changed))
 }
 
 // ClusterStatus is where a Cluster has its status.

@@ -5,6 +5,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/explain"
+	"github.com/rancher/fleet/pkg/internal/status/detail"
 	"github.com/rancher/fleet/pkg/internal/status/verdict"
 )
 
@@ -30,6 +31,11 @@ func (s Snapshot) BundleProblems(c *fleet.Cluster) (problems []explain.BundlePro
 		// In JSON, the state of the rollout replaces one that says less.
 		if b.Rollout != "" && d.State != fleet.ErrApplied && d.State != fleet.NotReady && d.State != fleet.Modified {
 			p.State = b.Rollout
+		}
+		missed := detail.MissedRollback(b.Detail, d.Detail)
+		p.NotReached = missed != ""
+		if p.Message == "" {
+			p.Verdict.Headline = missed
 		}
 		p.Health = p.Verdict.ClusterHealth(string(d.State))
 		problems = append(problems, p)

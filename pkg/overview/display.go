@@ -22,7 +22,7 @@ func (s Section) forDisplay() Section {
 			problems = append(problems, item)
 		}
 	}
-	slices.SortStableFunc(problems, func(a, b Item) int { return verdict.WorstFirst(a.Verdict.Level, b.Verdict.Level) })
+	slices.SortStableFunc(problems, func(a, b Item) int { return verdict.BrokenFirst(a.Verdict, b.Verdict) })
 	s.Problems = problems
 	return s
 }

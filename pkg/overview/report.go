@@ -211,7 +211,8 @@ func (s Snapshot) rolledBack() (groups []rolledback.Group) {
 		repo := find(s.GitRepos, func(r delivery.GitRepoRow) bool {
 			return b.Detail != nil && b.Detail.HelmOp == "" && r.Workspace == b.Workspace && names.LabelValue(r.Name) == b.Detail.GitRepo
 		})
-		groups = rolledback.Add(groups, b.Workspace, cmp.Or(repo, &delivery.GitRepoRow{}).Name, b.Name)
+		isAutomatic := b.Detail != nil && b.Detail.Rollback != nil && b.Detail.Rollback.Automatic
+		groups = rolledback.Add(groups, b.Workspace, cmp.Or(repo, &delivery.GitRepoRow{}).Name, b.Name, isAutomatic)
 	}
 	return groups
 }

@@ -40,6 +40,12 @@ func Aggregate(status *fleet.StatusBase, bundles []*fleet.Bundle, deployments []
 	} else {
 		_, message = ReadyCondition(others, "Bundle")
 	}
+	if broken, cause := verdict.BrokenBesides(first, unready); broken != nil {
+		_, ownMessage := bundleProblem(broken)
+		message = ownMessage + "; " + message
+		shown.Message = cause + "; " + shown.Message
+		first = broken
+	}
 	if advice := approvalAdvice(bundles); advice != "" {
 		message += "; " + advice
 		shown.Message += "; " + advice
@@ -50,6 +56,9 @@ func Aggregate(status *fleet.StatusBase, bundles []*fleet.Bundle, deployments []
 	status.Display = fleet.StatusDisplay{
 		ReadyBundleDeployments: fmt.Sprintf("%d/%d", status.Summary.Ready, status.Summary.DesiredReady),
 		State:                  string(worst), Message: shortened(shown.Message, conditions.MaxMessage), Error: worst == fleet.ErrApplied,
+	}
+	if first != nil || message == "" { // otherwise no Bundle describes the problem
+		status.Display.Headline = shortened(verdict.SourceHeadline(bundles, first), conditions.MaxMessage)
 	}
 	if message == "" {
 		return true, ""
@@ -174,6 +183,8 @@ func bundleProblem(bundle *fleet.Bundle) (state fleet.BundleState, message strin
 	switch rollback := failureRollback(bundle); {
 	case bundle.DeletionTimestamp != nil:
 		return "", ""
+	case rollback != nil && !verdict.OfBundle(bundle).Recovered && len(bundle.Status.Summary.NonReadyResources) > 0:
+		return fleet.ErrApplied, verdict.Headline(bundle.Status.Summary, "cluster") + "; " + rollback.Message + suffix
 	case rollback != nil && len(bundle.Status.Summary.NonReadyResources) > 0:
 		return fleet.ErrApplied, rollback.Message + "; " + verdict.Headline(bundle.Status.Summary, "cluster") + suffix
 	case rollback != nil:

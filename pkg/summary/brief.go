@@ -27,6 +27,7 @@ func Partitions(list []fleet.PartitionStatus) []fleet.PartitionStatus {
 			example.ModifiedStatus, example.NonReadyStatus = nil, nil
 			example.Message = shortened(example.Message, maxWord)
 			example.ProblemMessage, example.WaitMessage = "", ""
+			example.ShortCause = ""
 			p.Summary.NonReadyResources = append(p.Summary.NonReadyResources, example)
 		}
 		kept = append(kept, p)

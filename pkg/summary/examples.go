@@ -114,5 +114,6 @@ func cut(example fleet.NonReadyResource) fleet.NonReadyResource {
 
 func shortenCauses(entry *fleet.NonReadyResource, limit int) {
 	entry.ProblemMessage = shortened(entry.ProblemMessage, limit)
+	entry.ShortCause = shortened(entry.ShortCause, limit)
 	entry.WaitMessage = shortened(entry.WaitMessage, limit)
 }

@@ -51,6 +51,7 @@ func nonReadyOf(list []fleet.NonReadyStatus) []fleet.NonReadyStatus {
 		}
 		n.Kind, n.APIVersion = printable(n.Kind, maxWord), printable(n.APIVersion, maxName)
 		n.Namespace, n.Name = printable(n.Namespace, maxWord), printable(n.Name, maxName)
+		n.ShortCause = "" // the entry has the one that matters
 		n.Summary.State = printable(n.Summary.State, maxWord)
 		reasons := slices.Clone(n.Summary.Message[:min(len(n.Summary.Message), maxReasons)])
 		if n.PodReason = printable(bdstatus.PodReason(*n), maxWord); n.PodReason != "" && len(reasons) > 0 {

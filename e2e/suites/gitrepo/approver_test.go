@@ -111,7 +111,7 @@ func TestApproverNeedsNoPermissionToEdit(t *testing.T) {
 	approver.run(true, "gitrepo rollback "+name+" --yes --undo")
 	f.eventually("the recreated Bundle to be uninstalled", func() bool { return f.deployed("ap-old") == "" })
 	commit = f.push(folders("v3", "ap-web"))
-	f.eventually("the new version", func() bool { return strings.Contains(author.run(true, "bundle history "+bundle), commit[:12]) })
+	f.eventually("the new version", func() bool { return strings.Contains(author.run(true, "bundle history "+bundle), commit[:8]) })
 	awaitMessage("Policy prod requires an approval")
 	assert.Contains(t, author.run(true, "bundle explain "+bundle), "Policy prod requires an approval")
 	approver.run(true, "bundle approve "+bundle)

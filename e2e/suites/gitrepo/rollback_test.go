@@ -52,7 +52,7 @@ func TestRollbackWhileGitIsDown(t *testing.T) {
 	f.awaitReady(bad)
 	awaitValues("bad,,bad")
 	f.eventually("the pruned Bundle to be deleted", func() bool { return f.bundleMessage("app-rb-old") == "" })
-	assert.Regexp(t, bad[:12]+` +Ready +1 +2 .*\n`+good[:12]+` +Ready +0 +2 `, mustRun("gitrepo", "history", name))
+	assert.Regexp(t, bad[:8]+` +Ready +1 +2 .*\n`+good[:8]+` +Ready +0 +2 `, mustRun("gitrepo", "history", name))
 
 	f.server.Use(func(w http.ResponseWriter, _ *http.Request) bool {
 		w.WriteHeader(http.StatusServiceUnavailable)

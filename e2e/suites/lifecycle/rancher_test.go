@@ -225,7 +225,7 @@ func (f *fixture) offline(t *testing.T) {
 	require.NoError(t, err)
 	f.awaitError(t, "offline")
 	f.awaitTable(t, "clusters", "the cluster is offline: no heartbeat since", true)
-	f.awaitTable(t, "bundles", "1 cluster(s) offline: fleet-moved/edge", true)
+	f.awaitTable(t, "bundles", "1 cluster offline: fleet-moved/edge", true)
 	f.startAgent(t)
 	f.awaitActive(t, 1)
 	f.awaitTable(t, "clusters", "offline", false)

@@ -43,7 +43,7 @@ func TestScheduleHoldsChangesAcrossRestarts(t *testing.T) {
 
 	t.Log("removal waits too, until the Schedule is deleted")
 	f.patch(t, "Bundle", name, `spec: {targets: []}`)
-	f.await(t, "Bundle", name, "removal from 1 cluster(s) is waiting")
+	f.await(t, "Bundle", name, "removal from 1 cluster is waiting")
 	assert.Equal(t, "2", f.value(t, name))
 	f.delete(t, "Schedule", name)
 	f.awaitValue(t, name, "")

@@ -5,6 +5,7 @@ import (
 
 	"github.com/rancher/fleet/pkg/agent/drift"
 	"github.com/rancher/fleet/pkg/helmdeployer"
+	"github.com/rancher/fleet/pkg/internal/status/shortcause"
 )
 
 // redacted hides the decrypted values of a release in what is reported about its objects. The monitor keeps the original.
@@ -20,6 +21,7 @@ func redacted(found drift.Result, release helmdeployer.Release) drift.Result {
 	for i := range found.NonReadyStatus {
 		n := &found.NonReadyStatus[i]
 		n.Name, n.Summary.State, n.Summary.Message = release.RedactName(n.Name), release.RedactName(n.Summary.State), slices.Clone(n.Summary.Message)
+		n.ShortCause = shortcause.Limit(release.Redact(n.ShortCause))
 		for j, message := range n.Summary.Message {
 			n.Summary.Message[j] = release.Redact(message)
 		}

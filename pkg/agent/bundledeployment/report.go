@@ -7,12 +7,12 @@ import (
 	"time"
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
-	"k8s.io/apimachinery/pkg/api/equality"
 
 	"github.com/rancher/fleet/pkg/agent/hub"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/internal/status/bdstatus"
+	"github.com/rancher/fleet/pkg/internal/status/shortcause"
 	"github.com/rancher/fleet/pkg/summary"
 )
 
@@ -88,11 +88,11 @@ func keepTimestamps(before, after *fleet.BundleDeploymentStatus) {
 }
 
 // sameReport ignores what the hub writes: missingDependency, and display, which is derived.
-func sameReport(a, b *fleet.BundleDeploymentStatus) bool {
-	x, y := *a, *b
+func sameReport(stored, wanted *fleet.BundleDeploymentStatus) bool {
+	x, y := *stored, *wanted
 	x.Display, y.Display = fleet.BundleDeploymentDisplay{}, fleet.BundleDeploymentDisplay{}
 	x.MissingDependency, y.MissingDependency = nil, nil
-	return equality.Semantic.DeepEqual(x, y)
+	return shortcause.IsStored(x, y)
 }
 
 // statusPatch returns a merge patch, or nil if the statuses are equal.

@@ -217,7 +217,7 @@ func (r *requeuer) eventHandler(c *connection) cache.ResourceEventHandler {
 // statusChanged reports whether another writer changed the status.
 func (r *requeuer) statusChanged(c *connection, old, bd *fleet.BundleDeployment) bool {
 	defer c.recent.Seen(bd)
-	if unsent := r.states.get(bd.Name).unsent; unsent != nil && sameReport(unsent, &bd.Status) || c.recent.IsBehind(bd) {
+	if unsent := r.states.get(bd.Name).unsent; unsent != nil && sameReport(&bd.Status, unsent) || c.recent.IsBehind(bd) {
 		return false
 	}
 	if written, ok := c.recent.Find(bd.Namespace, bd.Name); ok && written.UID == bd.UID {

@@ -14,6 +14,7 @@ import (
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/helmdeployer"
+	"github.com/rancher/fleet/pkg/internal/status/shortcause"
 )
 
 // maxWarnings is how many warnings of a deployment the status lists.
@@ -157,6 +158,9 @@ func setNotDeployed(status *fleet.BundleDeploymentStatus, o observation, reason,
 func clearDeployed(status *fleet.BundleDeploymentStatus, now time.Time) {
 	set(status, fleet.BundleDeploymentConditionDeployed, true, "", now)
 	status.Attempt = nil
+	if !isFalse(*status, fleet.BundleDeploymentConditionInstalled) {
+		status.ShortError = nil
+	}
 }
 
 func setHeld(status *fleet.BundleDeploymentStatus, now time.Time) {
@@ -234,12 +238,25 @@ func setFailure(status *fleet.BundleDeploymentStatus, o observation, f failure) 
 		setNotDeployed(status, o, reason, f.err.Error())
 		status.Attempt.Final = reason == ""
 	}
+	if f.class != postponed {
+		setShortError(status, f.err)
+	}
+}
+
+// setShortError adds the short cause of an error that a condition already reports.
+func setShortError(status *fleet.BundleDeploymentStatus, err error) {
+	condition := fleet.BundleDeploymentConditionInstalled
+	if isFalse(*status, fleet.BundleDeploymentConditionDeployed) {
+		condition = fleet.BundleDeploymentConditionDeployed
+	}
+	status.ShortError = shortcause.Report(err, conditions.GetCondition(status.Conditions, condition).Message)
 }
 
 func deployed(status *fleet.BundleDeploymentStatus, deploymentID, release string, now time.Time) {
 	status.AppliedDeploymentID, status.Release = deploymentID, release
 	clearDeployed(status, now)
 	set(status, fleet.BundleDeploymentConditionInstalled, true, "", now)
+	status.ShortError = nil
 }
 
 // notInstalled reports, as upstream Fleet does, that a version was attempted and is not installed. release is what exists of it.

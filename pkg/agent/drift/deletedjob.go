@@ -76,7 +76,7 @@ func (r *reading) wasRecreated(key Key, uid types.UID) bool {
 func (r *reading) deletedJob(key Key, end workload.JobEnd) Observation {
 	found := Observation{
 		APIVersion: r.plan.objects[key].GetAPIVersion(), UID: end.UID, deleted: true, podReason: bounded(end.PodReason, maxState),
-		NotReady: &summary.Summary{State: "error", Error: true}, unreadiness: bdstatus.Failure,
+		NotReady: &summary.Summary{State: "error", Error: true}, unreadiness: bdstatus.Failure, shortCause: end.ShortCause(key.Name),
 	}
 	message := "the Job failed (" + bounded(end.Failure, maxState) + ") and was deleted"
 	if end.Failure == "" {

@@ -67,6 +67,12 @@ func (r *reading) checkPods(ctx context.Context, key Key, live *unstructured.Uns
 	if seen.HasPods || seen.Ready || verdict.Problem.Exists() {
 		state.problem = verdict.Problem.OrSame(state.problem)
 	}
+	if found.NotReady != nil {
+		found.shortCause = state.problem.Short
+		if history.Job.Failure != "" {
+			found.shortCause = history.Job.ShortCause(key.Name)
+		}
+	}
 	if verdict.RecheckAfter > 0 {
 		check.changes = append(check.changes, r.after(verdict.RecheckAfter))
 	}

@@ -70,6 +70,8 @@ type Observation struct {
 	stuck bool
 	// podReason is why a Pod of an unready workload is not ready, if that is known.
 	podReason string
+	// shortCause is why a workload is not ready in a few words, if that is known.
+	shortCause string
 	// unreadiness is set together with NotReady.
 	unreadiness bdstatus.Unreadiness
 	// unconfirmed, restarted and onlyRecovering are those of a workload.Verdict.

@@ -172,5 +172,5 @@ func resourceOf(key Key, found Observation) fleet.BundleDeploymentResource {
 
 func nonReadyOf(key Key, found Observation) fleet.NonReadyStatus {
 	return fleet.NonReadyStatus{UID: found.UID, Kind: key.Kind, APIVersion: found.APIVersion, Namespace: key.Namespace,
-		Name: key.Name, Summary: *found.NotReady, PodReason: found.podReason}
+		Name: key.Name, Summary: *found.NotReady, PodReason: found.podReason, ShortCause: found.shortCause}
 }

@@ -41,7 +41,7 @@ func TestClosedWindowAppliesBeforeTheClusterStatusShowsIt(t *testing.T) {
 	assert.True(t, w.deployment("one").Spec.OffSchedule)
 	assert.Contains(t, w.readyMessage(), "next Schedule window")
 	w.editBundle(`spec: {targets: [{clusterName: two}]}`)
-	assert.Contains(t, w.readyMessage(), "removal from 1 cluster(s) is waiting")
+	assert.Contains(t, w.readyMessage(), "removal from 1 cluster is waiting")
 	assert.True(t, w.isDeployed("one"))
 	w.clock.SetTime(now.Add(time.Hour))
 	w.mustLook()

@@ -110,7 +110,7 @@ func TestHoldOfAnOlderAgentEndsOnlyWithAConfirmation(t *testing.T) {
 			assert.Equal(t, test.isConfirmed, w.confirmed("a"))
 			assert.NotContains(t, w.deployment("b").Annotations, handoff.ConfirmAnnotation)
 			if !test.isConfirmed {
-				assert.Contains(t, w.readyMessage(), "False HeldAfterRestore 1 cluster(s)")
+				assert.Contains(t, w.readyMessage(), "False HeldAfterRestore 1 cluster")
 				assert.Zero(t, w.status().Summary.ErrApplied)
 			}
 			w.edit()

@@ -102,7 +102,7 @@ func TestWorkspacePause(t *testing.T) {
 
 func TestWorkspacePausePostponesRemovals(t *testing.T) {
 	for message, remove := range map[string]func(*world){
-		"removal from 1 cluster(s) is waiting": func(w *world) { w.relabel("a", nil) },
+		"removal from 1 cluster is waiting": func(w *world) { w.relabel("a", nil) },
 		"WorkspacePaused it is deleted": func(w *world) {
 			b := w.bundles.Live(workspace, app)
 			b.DeletionTimestamp = &metav1.Time{Time: now}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
@@ -18,6 +17,7 @@ import (
 	"github.com/rancher/fleet/pkg/internal/status/bdstatus"
 	"github.com/rancher/fleet/pkg/internal/status/bundlesize"
 	"github.com/rancher/fleet/pkg/internal/status/pacing"
+	"github.com/rancher/fleet/pkg/internal/status/shortcause"
 )
 
 // statusPause is the shortest time between two status writes of a Bundle that is not ready, unless the second is urgent.
@@ -36,13 +36,13 @@ func (h *handler) report(s *bundleplan.Snapshot, out outcome) error {
 		bundlesize.Reset(status)
 		withCounterReset := *before
 		withCounterReset.NewlyCreated = 0
-		if equality.Semantic.DeepEqual(withCounterReset, *status) { // that alone is not worth a write
+		if shortcause.IsStored(withCounterReset, *status) { // that alone is not worth a write
 			*status = *before
 		}
 	}
 	changed := bundle.Status.DeepCopy()
 	update(changed)
-	if equality.Semantic.DeepEqual(bundle.Status, *changed) {
+	if shortcause.IsStored(bundle.Status, *changed) {
 		return h.write.MaintainHistory(s, changed.History)
 	}
 	if left := h.firstStatusDelay(s.History, changed); left > 0 {

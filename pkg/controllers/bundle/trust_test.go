@@ -131,7 +131,7 @@ func TestDeniedVersionReachesNoFurtherCluster(t *testing.T) {
 	l.settle()
 	l.expect("v2 none none")
 	assert.Equal(t, id, l.deployment("prod").Spec.DeploymentID)
-	assert.Contains(t, l.readyMessage(), "withheld from 3 cluster(s)")
+	assert.Contains(t, l.readyMessage(), "withheld from 3 clusters")
 
 	l.pushSigned("v3", 3, "")
 	l.expect("v3 v3 v3")

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"time"
 
-	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/internal/status/bdstatus"
+	"github.com/rancher/fleet/pkg/internal/status/shortcause"
 	"github.com/rancher/fleet/pkg/summary"
 )
 
@@ -77,7 +77,7 @@ func (f figures) underWay() bool {
 func (f figures) differ(s *fleet.ClusterStatus, now time.Time) bool {
 	told := s.DeepCopy()
 	f.into(told, now)
-	return !equality.Semantic.DeepEqual(told, s)
+	return !shortcause.IsStored(s, told)
 }
 
 // into writes the figures into a Cluster's status.

@@ -190,6 +190,7 @@ func (in *input) setConditions(status *fleet.GitRepoStatus) {
 	}
 	if notReady != bundleProblem { // the health of the bundles must not hide the GitRepo's own state
 		status.Display.Health, status.Display.UrgentState = "", ""
+		status.Display.Headline = ""
 	}
 	rolledBack := &problem{message: bundlerevision.SetSourceCondition(&status.Conditions, in.bundles, in.now)}
 	if rolledBack.message != "" && status.Display.Message == "" {

@@ -63,6 +63,7 @@ func (o *observed) setAccepted(status *fleet.HelmOpStatus, blocked *problem) {
 		}
 		status.Display.State, status.Display.Error = string(state), state == fleet.ErrApplied
 		status.Display.Health, status.Display.UrgentState = "", "" // the health of the Bundle must not hide this state
+		status.Display.Headline = ""
 		status.Display.Message = safetext.Printable(safetext.Shorten(blocked.message, conditions.MaxMessage), conditions.MaxMessage)
 		conditions.SetCondition(&status.Conditions, kind, value, blocked.reason, blocked.message, o.now)
 	case hasFiles(&o.spec.BundleSpec):

@@ -10,6 +10,7 @@ import (
 	"github.com/rancher/fleet/pkg/internal/rollout/revision"
 	"github.com/rancher/fleet/pkg/internal/status/bdstatus"
 	"github.com/rancher/fleet/pkg/internal/status/fromstatus"
+	"github.com/rancher/fleet/pkg/internal/status/plural"
 	"github.com/rancher/fleet/pkg/internal/status/verdict"
 	"github.com/rancher/fleet/pkg/target"
 )
@@ -43,10 +44,10 @@ func (l Look) explainFromStatus() Explanation {
 		}
 	}
 	if incomplete > 0 && l.SelectionError() == nil {
-		e.Unknown = []string{fmt.Sprintf("no permission to %s: the state or its cause is unknown for %d cluster(s)", strings.Join(l.facts.Forbidden, ", "), incomplete)}
+		e.Unknown = []string{fmt.Sprintf("no permission to %s: the state or its cause is unknown for %s", strings.Join(l.facts.Forbidden, ", "), plural.Count(incomplete, "cluster"))}
 	}
 	if unnamed := verdict.SummaryOf(bundle).DesiredReady - len(e.Clusters); unnamed > 0 {
-		e.Unknown = append(e.Unknown, fmt.Sprintf("%d more cluster(s) are in workspaces that you may not read", unnamed))
+		e.Unknown = append(e.Unknown, plural.Count(unnamed, "more cluster")+" in workspaces that you may not read")
 	}
 	if len(status.PartitionStatus) == maxStoredPartitions {
 		e.Unknown = append(e.Unknown, fmt.Sprintf("the list of partitions may be truncated: the Bundle's status has only the first %d", maxStoredPartitions))

@@ -30,6 +30,8 @@ type Row struct {
 	Message       string      `json:"message,omitempty"`
 	// RolledBack describes the rollback while an earlier version is deployed.
 	RolledBack string `json:"rolledBack,omitempty"`
+	// PartlyRolledBack is set for a GitRepo that has a rollback, and a bundle that is still unhealthy.
+	PartlyRolledBack bool `json:"partlyRolledBack,omitempty"`
 	// Rollout is WaitingForApproval, Soaking or RolloutFailed if that is the State.
 	Rollout string `json:"rollout,omitempty"`
 	// ChartVersion is the version that a HelmOp resolved.

@@ -47,6 +47,8 @@ func sourceRow(source metav1.Object, paused bool, status *fleet.StatusBase, sync
 		Verdict: verdict.OfSource(status, sync),
 	}
 	row.Verdict.Message = redact(row.Verdict.Message)
+	row.Verdict.Headline = redact(row.Verdict.Headline)
+	row.PartlyRolledBack = verdict.IsPartlyRolledBack(status)
 	row.Message = row.Verdict.Message
 	row.Health = verdict.SourceHealth(status, sync, row.State)
 	return row.withRollout(status.Conditions)

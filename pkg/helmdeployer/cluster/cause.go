@@ -13,6 +13,7 @@ import (
 	"k8s.io/cli-runtime/pkg/resource"
 
 	"github.com/rancher/fleet/pkg/internal/release/workload"
+	"github.com/rancher/fleet/pkg/internal/status/shortcause"
 )
 
 const (
@@ -86,7 +87,7 @@ func withProblem(err error, problem workload.Problem) error {
 	if !problem.Exists() {
 		return err
 	}
-	return fmt.Errorf("%w: %s", err, problem.Message)
+	return shortcause.With(fmt.Errorf("%w: %s", err, problem.Message), problem.Short)
 }
 
 // refresh finds the first object that has a problem. A read that fails keeps the last cause, so that it causes no status write.

@@ -88,6 +88,7 @@ type Client struct {
 	startedPruning bool
 	// troubles are errors that Helm does not pass on.
 	troubles []error
+	hookErr  *atomic.Pointer[error]
 }
 
 // NewClient is for one operation.
@@ -97,6 +98,7 @@ func (i *Identity) NewClient(ctx context.Context, release Release, log func(stri
 		Client: inner, ctx: ctx, identity: i, release: release,
 		defined: map[schema.GroupVersionKind]render.Kind{}, spared: map[*resource.Info]bool{}, retained: map[ObjectID]bool{},
 		inUse: &sync.Map{}, keptNamespaces: &sync.Map{}, warnings: &sync.Map{}, applied: &sync.Map{}, disrupted: &atomic.Bool{},
+		hookErr: &atomic.Pointer[error]{},
 	}
 }
 
@@ -148,6 +150,14 @@ func (c *Client) Capabilities(fresh bool) (*chartutil.Capabilities, error) {
 
 // IsReachable does nothing: the release's history was just read.
 func (c *Client) IsReachable() error { return c.ctx.Err() }
+
+// HookError returns the error of the last wait for a hook, or nil. Helm passes on only its text.
+func (c *Client) HookError() error {
+	if err := c.hookErr.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
 
 // Trouble is what went wrong in detail where Helm says only that something did.
 func (c *Client) Trouble() error {

@@ -11,6 +11,7 @@ import (
 	"k8s.io/cli-runtime/pkg/resource"
 
 	"github.com/rancher/fleet/pkg/internal/runtime/lazyregexp"
+	"github.com/rancher/fleet/pkg/internal/status/shortcause"
 )
 
 // failed names the object in an error. It returns nil for nil.
@@ -18,7 +19,20 @@ func failed(verb string, info *resource.Info, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%s %s: %w", verb, describe(info), shorten(err))
+	err = shorten(err)
+	return shortcause.With(fmt.Errorf("%s %s: %w", verb, describe(info), err), shortRejection(info, err))
+}
+
+// decodingContext matches what the API server puts before the field that it cannot decode.
+var decodingContext = lazyregexp.New(`^.*(strict decoding error|cannot be handled as a \w+|failed to create typed patch object \([^)]*\)): `)
+
+// shortRejection names the object once. Most errors of the API server already do.
+func shortRejection(info *resource.Info, err error) string {
+	cause := decodingContext.ReplaceAllString(err.Error(), "")
+	if strings.Contains(cause, `"`+info.Name+`" is `) {
+		return cause
+	}
+	return describe(info) + ": " + cause
 }
 
 // immutable matches the wordings of Kubernetes' validation, and the usual ones of CRD rules. A cause has no type for this.

@@ -142,7 +142,8 @@ func (c *Client) WaitForDelete(resources kube.ResourceList, timeout time.Duratio
 }
 
 // WatchUntilReady waits until the Jobs and Pods of a hook were seen to succeed.
-func (c *Client) WatchUntilReady(resources kube.ResourceList, timeout time.Duration) error {
+func (c *Client) WatchUntilReady(resources kube.ResourceList, timeout time.Duration) (err error) {
+	defer func() { c.hookErr.Store(new(err)) }()
 	if timeout <= 0 {
 		timeout = HookTimeout
 	}

@@ -196,7 +196,7 @@ func printClusterTable(out io.Writer, rows []Row, namespace string, now time.Tim
 			} else if r.LastHeartbeat != nil {
 				beat = output.Age(r.LastHeartbeat, now) + " ago"
 			}
-			message := output.OrDash(output.Shorten(cmp.Or(r.WaitsFor, r.Bundles.Message, r.Pause.Details(), r.skewWarning()), output.MaxError))
+			message := output.OrDash(output.Shorten(cmp.Or(r.WaitsFor, r.Bundles.Brief(), r.Pause.Details(), r.skewWarning()), output.MaxError))
 			_, _ = fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s%s\n", output.Printable(r.Workspace, output.MaxName), output.Printable(r.Name, output.MaxName),
 				stateCell(r.State, r.Paused), r.JoinedBy, output.OrDash(output.Printable(r.AgentVersion, output.MaxWord)), beat, extra(r), message)
 		}

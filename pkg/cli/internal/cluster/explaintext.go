@@ -53,6 +53,11 @@ func printBundleProblems(t *output.Text, list []explain.BundleProblem) {
 		_, _ = fmt.Fprintln(table, "\nBUNDLE\tSTATE\tMESSAGE")
 		for _, b := range list {
 			row := delivery.Row{Verdict: b.Verdict, Message: b.Message, RolledBack: b.RolledBack}
+			row.Verdict.Headline = "" // an explanation has the whole message
+			if b.NotReached {
+				row.RolledBack = ""
+				row.Message = cmp.Or(b.Message, b.Verdict.Headline)
+			}
 			_, _ = fmt.Fprintf(table, "%s/%s\t%s\t%s\n", b.Workspace, b.Name, output.StateCell(row), output.MessageCell(row))
 		}
 	})

@@ -8,6 +8,7 @@ import (
 	"github.com/rancher/fleet/pkg/cli/internal/output"
 	"github.com/rancher/fleet/pkg/explain/delivery"
 	"github.com/rancher/fleet/pkg/internal/status/bdstatus"
+	"github.com/rancher/fleet/pkg/internal/status/plural"
 )
 
 // printBundleHead prints the answer: the state, the commit, the cause and the next step. A paragraph of details follows it.
@@ -16,7 +17,7 @@ func printBundleHead(t *output.Text, e delivery.Explanation) {
 	t.Line("Bundle %s/%s: %s, %s clusters ready%s%s, %s old", e.Workspace, e.Name, state, e.Verdict.Count(),
 		bdstatus.WaitingSuffix(e.Rollout.Waiting), offlineSuffix(e.Clusters), output.Age(&e.Created, t.Now))
 	printNewestVersion(t, e)
-	cause := cmp.Or(e.Verdict.Message, e.Problem)
+	cause := cmp.Or(e.Verdict.Brief(), e.Problem)
 	t.Field("Cause", cause)
 	t.Field("Next", e.Next)
 	t.Line("")
@@ -66,15 +67,7 @@ func printBundleDetails(t *output.Text, e delivery.Explanation, cause string) {
 	printOnce("Rollback", e.Rollout.RolledBack)
 	printOnce("Rollout waiting", e.Rollout.WaitsFor)
 	if r := e.Rollout; r.WaitsFor == "" && len(e.Clusters) > 0 {
-		t.Line("Rollout: %s unavailable, maxUnavailable %d", countOf(r.Unavailable, "cluster"), r.MaxUnavailable)
+		t.Line("Rollout: %s unavailable, maxUnavailable %d", plural.Count(r.Unavailable, "cluster"), r.MaxUnavailable)
 	}
 	t.Field("Content", contentText(e.Content))
-}
-
-// countOf returns a text such as "1 cluster" or "2 clusters".
-func countOf(count int, noun string) string {
-	if count != 1 {
-		noun += "s"
-	}
-	return fmt.Sprintf("%d %s", count, noun)
 }

@@ -11,6 +11,7 @@ import (
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/cli/internal/output"
 	"github.com/rancher/fleet/pkg/explain/delivery"
+	"github.com/rancher/fleet/pkg/internal/status/plural"
 	"github.com/rancher/fleet/pkg/internal/status/verdict"
 	"github.com/rancher/fleet/pkg/overview"
 )
@@ -36,7 +37,7 @@ func printBundle(out io.Writer, e delivery.Explanation, now time.Time) error {
 	shown, omitted := selectClusters(joined)
 	printBundleClusters(text, shown)
 	if omitted.Total > 0 {
-		text.Line("and %s (%s); use -o yaml to see all", countOf(omitted.Total, "more cluster"), omitted.Breakdown())
+		text.Line("and %s (%s); use -o yaml to see all", plural.Count(omitted.Total, "more cluster"), omitted.Breakdown())
 	}
 	if count := max(e.Verdict.NeverConnected, len(e.Clusters)-len(joined)); count > 0 {
 		text.Line("%s", neverConnectedLine(count))
@@ -170,7 +171,7 @@ func printRunning(t *output.Text, list []delivery.Cluster, omitted int) {
 		}
 	})
 	if omitted > 0 {
-		t.Line("and %s", countOf(omitted, "more cluster"))
+		t.Line("and %s", plural.Count(omitted, "more cluster"))
 	}
 }
 
@@ -231,6 +232,6 @@ func printClusterErrors(t *output.Text, list []delivery.Cluster) {
 		}
 	}
 	if more > 0 {
-		t.Line("\nand %s; use -o yaml to see all", countOf(more, "more cluster"))
+		t.Line("\nand %s; use -o yaml to see all", plural.Count(more, "more cluster"))
 	}
 }

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -36,6 +37,8 @@ type clusterBundle struct {
 	Paused     bool   `json:"paused,omitempty"`
 	RolledBack string `json:"rolledBack,omitempty"`
 	Message    string `json:"message,omitempty"`
+	// NotReached is set if the bundle is rolled back, and the rejected version is not known to have reached this cluster.
+	NotReached bool `json:"notReached,omitempty"`
 	// NeverConnected is set if the cluster is declared and has never reported.
 	NeverConnected bool `json:"neverConnected,omitempty"`
 	// Verdict is what text shows. Health has its state if that differs from State.
@@ -75,9 +78,9 @@ func clusterBundles(s overview.Snapshot, cluster *fleet.Cluster) (rows []cluster
 			cluster = &s.Clusters[i] // it can change during --watch
 		}
 	}
-	bundles := map[hub.Ref]delivery.Row{}
+	bundles := map[hub.Ref]overview.Bundle{}
 	for _, b := range s.Bundles {
-		bundles[hub.Ref{Workspace: b.Workspace, Name: b.Name}] = b.Row
+		bundles[hub.Ref{Workspace: b.Workspace, Name: b.Name}] = b
 	}
 	s.Clusters = []fleet.Cluster{*cluster}
 	for _, d := range s.WithWaits().Deployments {
@@ -88,6 +91,11 @@ func clusterBundles(s overview.Snapshot, cluster *fleet.Cluster) (rows []cluster
 			NeverConnected: bdstatus.NeverConnected(cluster), Verdict: d.Verdict(),
 		}
 		row.Verdict.Message = row.Message
+		missed := detail.MissedRollback(bundle.Detail, d.Detail)
+		row.NotReached = missed != ""
+		if row.Message == "" && bundle.Detail != nil && bundle.Detail.Rollback != nil {
+			row.Verdict.Headline = cmp.Or(missed, bundle.Detail.Rollback.Headline)
+		}
 		row.Health.State = row.Verdict.HealthState(row.State)
 		if d.Running != nil {
 			row.Version = change.Version{Revision: d.Detail.RunningRevision, Commit: d.Running.Commit, ChartVersion: d.Running.ChartVersion}
@@ -107,6 +115,9 @@ func printClusterBundles(out io.Writer, rows []clusterBundle, cluster hub.Ref, n
 		_, _ = fmt.Fprintln(table, "WORKSPACE\tNAME\tSTATE\tCOMMIT\tCHART\tAPPLIED\tMESSAGE")
 		for _, r := range rows {
 			row := delivery.Row{Verdict: r.Verdict, Paused: r.Paused, RolledBack: r.RolledBack, Message: r.Message}
+			if r.NotReached {
+				row.RolledBack = ""
+			}
 			state, applied := output.StateCell(row), output.Timestamp(&r.AppliedAt)
 			if r.AppliedAt.IsZero() && r.Version != (change.Version{}) {
 				applied = "unknown"

@@ -18,6 +18,7 @@ import (
 	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/explain/delivery"
 	"github.com/rancher/fleet/pkg/internal/rollout/revision"
+	"github.com/rancher/fleet/pkg/internal/runtime/suggest"
 )
 
 // gatePlan is the preview of a gateAction for a GitRepo.
@@ -144,10 +145,14 @@ func unreportedCommit(repo *fleet.GitRepo, bundles []*fleet.Bundle) string {
 func (a gateAction) plan(bundles []*fleet.Bundle, name, commit string, forCommit bool) (plan gatePlan, chosen []*fleet.Bundle, err error) {
 	plan.Commit = commit
 	plan.Items = []gateStep{}
+	var known []string
+	for _, bundle := range bundles {
+		known = append(known, a.Names(bundle)...)
+	}
 	isGate := func(gate string) bool { return name == "" || gate == name }
 	bundles = slices.DeleteFunc(slices.Clone(bundles), func(b *fleet.Bundle) bool { return !slices.ContainsFunc(a.Names(b), isGate) })
 	if len(bundles) == 0 && name != "" {
-		return plan, nil, fmt.Errorf("no bundle has a partition %.64q with %s", name, a.gate)
+		return plan, nil, fmt.Errorf("no bundle has a partition %.64q with %s%s", name, a.gate, suggest.Suffix(name, known))
 	}
 	for _, bundle := range bundles {
 		status := &bundle.Status
@@ -196,7 +201,7 @@ func (p gatePlan) print(out io.Writer) error {
 		t.Table(func(table io.Writer) {
 			_, _ = fmt.Fprintln(table, "BUNDLE\tPARTITION\tREVISION\tCOMMIT\tSUBJECT")
 			for _, s := range p.Items {
-				_, _ = fmt.Fprintf(table, "%s\t%s\t%d\t%.12s\t%s\n", s.Bundle, s.Partition, s.Revision, output.OrDash(s.Commit), output.OrDash(s.Subject))
+				_, _ = fmt.Fprintf(table, "%s\t%s\t%d\t%.8s\t%s\n", s.Bundle, s.Partition, s.Revision, output.OrDash(s.Commit), output.OrDash(s.Subject))
 			}
 		})
 	}

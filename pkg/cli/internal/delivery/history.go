@@ -27,8 +27,6 @@ import (
 	"github.com/rancher/fleet/pkg/safetext"
 )
 
-const maxSubjectCell = 60
-
 func bundleHistoryCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "history",
@@ -85,7 +83,7 @@ func showBundleHistory(c *cli.Context, _ *hub.Client, bundle *fleet.Bundle) erro
 					mark = "*"
 				}
 				_, _ = fmt.Fprintf(table, "%d%s\t%s\t%d\t%s\t%s\t%s\n", r.Revision, mark, r.Outcome, r.Clusters, output.Age(&r.RecordedAt, time.Now()),
-					output.OrDash(cmp.Or(r.ChartVersion, fmt.Sprintf("%.12s", r.Commit))), commitCells(r.CommitInfo))
+					output.OrDash(cmp.Or(r.ChartVersion, fmt.Sprintf("%.8s", r.Commit))), commitCells(r.CommitInfo))
 				actions = append(actions, r.Actions...)
 			}
 		})
@@ -95,7 +93,7 @@ func showBundleHistory(c *cli.Context, _ *hub.Client, bundle *fleet.Bundle) erro
 
 func commitCells(info fleet.CommitInfo) string {
 	author, _, _ := strings.Cut(info.Author, " <")
-	return output.OrDash(author) + "\t" + output.OrDash(info.Signer) + "\t" + output.OrDash(safetext.Printable(info.Subject, maxSubjectCell))
+	return output.OrDash(author) + "\t" + output.OrDash(info.Signer) + "\t" + output.OrDash(safetext.Printable(info.Subject, output.MaxSentence))
 }
 
 func showGitRepoHistory(c *cli.Context, h *hub.Client, repo *fleet.GitRepo) error {
@@ -130,6 +128,9 @@ func showGitRepoHistory(c *cli.Context, h *hub.Client, repo *fleet.GitRepo) erro
 		rows[0].StillRolledBack = groups[0].Bundles
 	}
 	defer noteRolledBack(c, bundles, repo.Name)
+	if len(rows) > 0 && len(rows[0].StillRolledBack) > 0 {
+		defer noteBroken(c, bundles)
+	}
 	return output.Print(c, output.NewList(rows), func(out io.Writer) error {
 		if len(rows) == 0 {
 			return output.EmptyList(out, "synced commits of this GitRepo", repo.Namespace)
@@ -138,7 +139,7 @@ func showGitRepoHistory(c *cli.Context, h *hub.Client, repo *fleet.GitRepo) erro
 		err := output.Table(out, func(table io.Writer) {
 			_, _ = fmt.Fprintln(table, "COMMIT\tOUTCOME\tCLUSTERS\tBUNDLES\tAGE\tAUTHOR\tSIGNER\tSUBJECT")
 			for _, r := range rows {
-				_, _ = fmt.Fprintf(table, "%.12s\t%s\t%d\t%d\t%s\t%s\n", r.Commit, outcomeCell(r), r.Clusters, len(r.Bundles),
+				_, _ = fmt.Fprintf(table, "%.8s\t%s\t%d\t%d\t%s\t%s\n", r.Commit, outcomeCell(r), r.Clusters, len(r.Bundles),
 					output.Age(cmp.Or(r.CommitTime, &r.SyncedAt), time.Now()), commitCells(r.CommitInfo))
 				actions = append(actions, r.Actions...)
 			}
@@ -147,13 +148,15 @@ func showGitRepoHistory(c *cli.Context, h *hub.Client, repo *fleet.GitRepo) erro
 	})
 }
 
-// outcomeCell does not call a commit Ready while one of its bundles runs an earlier one.
+// outcomeCell does not call a commit Ready while one of its bundles runs an earlier one, nor RolledBack while one still has it.
 func outcomeCell(c commithistory.Commit) string {
 	switch {
+	case c.OutcomeOfRest != "":
+		return commithistory.PartlyRolledBack
 	case len(c.StillRolledBack) == 0 || c.Outcome == fleet.RevisionRolledBack:
 		return output.OrDash(string(c.Outcome))
 	case c.Outcome == fleet.RevisionReady || c.Outcome == "":
-		return "Partly rolled back"
+		return commithistory.PartlyRolledBack
 	}
 	return string(c.Outcome) + ", partly rolled back"
 }

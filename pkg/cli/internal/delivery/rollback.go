@@ -214,7 +214,7 @@ func dependenciesFirst(changes []rollbackChange) (ordered []rollbackChange) {
 func (p rollbackPlan) print(out io.Writer) error {
 	t := &output.Text{Out: out}
 	if p.Commit != nil {
-		t.Line("Commit %.12s: %s\n", p.Commit.Commit, output.OrDash(p.Commit.Subject))
+		t.Line("Commit %.8s: %s\n", p.Commit.Commit, output.OrDash(p.Commit.Subject))
 	}
 	t.Table(func(table io.Writer) {
 		_, _ = fmt.Fprintln(table, "ACTION\tBUNDLE\tFROM\tCLUSTERS\tTO\tOUTCOME")

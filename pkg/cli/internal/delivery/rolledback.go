@@ -8,12 +8,26 @@ import (
 	"github.com/rancher/fleet/pkg/cli/internal/output"
 	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/internal/status/rolledback"
+	"github.com/rancher/fleet/pkg/internal/status/verdict"
 )
 
 // noteRolledBack names the bundles that are still rolled back. gitRepo is empty unless they were selected by their GitRepo.
 func noteRolledBack(c *cli.Context, bundles []*fleet.Bundle, gitRepo string) {
 	for _, group := range rolledback.Of(bundles, gitRepo) {
 		output.Note(c, "%s", group)
+	}
+}
+
+// noteBroken names the bundles that no rollback has repaired.
+func noteBroken(c *cli.Context, bundles []*fleet.Bundle) {
+	var broken []string
+	for _, b := range bundles {
+		if verdict.IsBroken(b) {
+			broken = append(broken, b.Name)
+		}
+	}
+	if len(broken) > 0 {
+		output.Note(c, "Not ready now: %s. `fleet bundle list` shows why.", output.FirstFew(broken))
 	}
 }
 

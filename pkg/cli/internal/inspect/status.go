@@ -65,7 +65,7 @@ func showStatus(c *cli.Context) error {
 }
 
 func printStatus(out io.Writer, r overview.Report, s overview.Snapshot) error {
-	return output.Table(out, func(table io.Writer) {
+	return output.Table(output.CutMessages(out), func(table io.Writer) {
 		printControllers(table, r)
 		printGateway(table, r)
 		printPausesAndRollbacks(table, r)
@@ -108,6 +108,9 @@ func printPausesAndRollbacks(table io.Writer, r overview.Report) {
 	}
 	if len(r.RolledBack) > 0 {
 		output.Section(table, "\nStill rolled back", r.RolledBack, statusPauses, func(g rolledback.Group) string {
+			if g.Automatic {
+				return g.Names() + ": push a fix\n    To try the same version again: `" + g.Command() + "`"
+			}
 			return g.Names() + ": until a new version changes each, or until `" + g.Command() + "`"
 		})
 	}
@@ -116,16 +119,23 @@ func printPausesAndRollbacks(table io.Writer, r overview.Report) {
 func printSections(table io.Writer, r overview.Report) {
 	for _, s := range r.Sections() {
 		output.Section(table, "\n"+s.Title+": "+sectionSummary(s)+neverConnected(s), newStatesFirst(s.Problems), problemRows(s.Problems), func(p overview.Item) string {
-			return p.Workspace + "/" + p.Name + "\t" + p.State + "\t" + output.OrDash(p.Message)
+			state := p.State
+			if p.Verdict.Recovered { // a narrow terminal cuts the end of the headline
+				state += ", rolled back"
+			}
+			return p.Workspace + "/" + p.Name + "\t" + state + "\t" + output.OrDash(cmp.Or(p.Verdict.Headline, p.Message))
 		})
 	}
 }
 
 // problemRows returns how many of a section's problems to print, which are sorted worst first. Failures get more room.
 func problemRows(problems []overview.Item) int {
-	failures := slices.IndexFunc(problems, func(p overview.Item) bool { return p.Verdict.Level < verdict.Failing })
-	if failures < 0 {
-		failures = len(problems)
+	failures := 0
+	for i, p := range problems {
+		hasKnownCause := p.Verdict.Level == verdict.Unhealthy && p.Verdict.Headline != "" // such as a Pod that cannot be scheduled
+		if p.Verdict.Level == verdict.Failing || hasKnownCause {
+			failures = i + 1
+		}
 	}
 	return max(statusRows, min(failures, statusFailures))
 }
@@ -135,7 +145,7 @@ func newStatesFirst(problems []overview.Item) []overview.Item {
 	var first, rest []overview.Item
 	for _, p := range problems {
 		isNew := !slices.ContainsFunc(first, func(other overview.Item) bool { return other.State == p.State })
-		if isNew && p.Verdict.Level == verdict.Failing {
+		if isNew && p.Verdict.Level == verdict.Failing && !p.Verdict.Recovered {
 			first = append(first, p)
 		} else {
 			rest = append(rest, p)

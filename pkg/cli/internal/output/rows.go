@@ -11,7 +11,9 @@ import (
 // StateCell returns the state of a row, and whether it is rolled back or paused.
 func StateCell(r delivery.Row) string {
 	state := r.Verdict.State
-	if r.RolledBack != "" && state != verdict.RolledBack {
+	if r.PartlyRolledBack {
+		state += ", partly rolled back"
+	} else if r.RolledBack != "" && state != verdict.RolledBack {
 		state += ", rolled back"
 	}
 	if r.Paused {
@@ -25,9 +27,9 @@ func ClustersCell(r delivery.Row) string {
 	return r.Verdict.Count() + verdict.NeverConnectedSuffix(r.Verdict.NeverConnected)
 }
 
-// MessageCell returns the message of a row. It is not shortened, because any part of it can be the cause.
+// MessageCell returns the headline of a row, or else its message. That is not shortened, because any part of it can be the cause.
 func MessageCell(r delivery.Row) string {
-	return OrDash(Printable(cmp.Or(r.Message, r.RolledBack, r.Pause.Details()), MaxError))
+	return OrDash(Printable(cmp.Or(r.Verdict.Headline, r.Message, r.RolledBack, r.Pause.Details()), MaxError))
 }
 
 // Pauses prints who paused an object and why, and the pause of its workspace.

@@ -61,7 +61,7 @@ func (o Observed) refusal() Problem {
 func newRefusal(message string) Problem {
 	return Problem{
 		id: reasonFailedCreate + generatedSuffix.ReplaceAllString(message, ""), Reason: reasonFailedCreate,
-		Message: limited(reasonFailedCreate+": "+message, MaxMessage),
+		Message: limited(reasonFailedCreate+": "+message, MaxMessage), Short: shortRefusal(message),
 	}
 }
 

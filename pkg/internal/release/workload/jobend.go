@@ -17,10 +17,19 @@ type JobEnd struct {
 	ProblemID  string `json:"problemID,omitempty"`
 	PodReason  string `json:"podReason,omitempty"`
 	PodMessage string `json:"podMessage,omitempty"`
+	PodShort   string `json:"podShort,omitempty"`
 }
 
 func (e JobEnd) problem() Problem {
-	return Problem{id: e.ProblemID, Reason: e.PodReason, Message: e.PodMessage}
+	return Problem{id: e.ProblemID, Reason: e.PodReason, Message: e.PodMessage, Short: e.PodShort}
+}
+
+// ShortCause describes the Job with this name in a few words. It is empty if nothing is known against it.
+func (e JobEnd) ShortCause(job string) string {
+	if e.PodShort != "" || e.Failure == "" {
+		return e.PodShort
+	}
+	return shortJobFailure(job, e.Failure)
 }
 
 // advanceJob takes a history whose crashes are up to date.
@@ -44,6 +53,7 @@ func (s Seen) advanceJob(history History, verdict Verdict) JobEnd {
 	end.UID = s.Object.GetUID()
 	if problem.Exists() && problem.id != end.ProblemID {
 		end.ProblemID, end.PodReason, end.PodMessage = problem.id, problem.Reason, problem.Message
+		end.PodShort = problem.Short
 	}
 	return end
 }

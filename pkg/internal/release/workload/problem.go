@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/rancher/fleet/pkg/internal/status/crashlog"
+	"github.com/rancher/fleet/pkg/internal/status/shortcause"
 	"github.com/rancher/fleet/pkg/safetext"
 )
 
@@ -26,6 +27,8 @@ type Problem struct {
 	// Reason is the one that Kubernetes reports, such as ImagePullBackOff.
 	Reason  string
 	Message string
+	// Short is the cause in a few words, without the name of the Pod.
+	Short string
 	// Crash is set if a container has exited with an error.
 	Crash *crashlog.Container
 	// InCondition is set if a condition of the workload already has the cause.
@@ -116,6 +119,7 @@ func (o Observed) isOutdated(pod *corev1.Pod) bool {
 
 func (p Problem) withDeleteAdvice() Problem {
 	p.id += deleteAdvice
+	p.Short = shortcause.Limit(p.Short + " (delete the outdated Pod " + p.pod.Name + ")")
 	p.Message = limited(strings.TrimSuffix(p.Message, "."), MaxMessage-len(deleteAdvice)) + deleteAdvice
 	return p
 }
@@ -126,7 +130,7 @@ func newProblem(pod *corev1.Pod, class, reason, detail string) Problem {
 	if detail != "" {
 		message += ": " + detail
 	}
-	return Problem{id: pod.Name + " " + class, Reason: reason, Message: limited(message, MaxMessage), pod: pod}
+	return Problem{id: pod.Name + " " + class, Reason: reason, Message: limited(message, MaxMessage), Short: shortProblem(reason, detail), pod: pod}
 }
 
 // problemOf reads a Pod's status. It leaves out termination messages, which can contain a container's log.
@@ -165,7 +169,9 @@ func containerProblem(pod *corev1.Pod, container corev1.ContainerStatus) Problem
 	switch {
 	case container.Ready:
 	case waiting.Reason == "ErrImagePull" || waiting.Reason == "ImagePullBackOff":
-		return newProblem(pod, "pull "+container.Image, waiting.Reason, pullError(container.Image, waiting.Message))
+		problem := newProblem(pod, "pull "+container.Image, waiting.Reason, pullError(container.Image, waiting.Message))
+		problem.Short = shortcause.Limit("cannot pull " + cmp.Or(container.Image, "an image"))
+		return problem
 	case exit != nil && (waiting.Reason == "CrashLoopBackOff" || waiting.Reason == "" && isCrash(pod, container, exit)):
 		state := cmp.Or(exit.Reason, "Error")
 		detail := fmt.Sprintf("container %s exited with code %d (%s)", container.Name, exit.ExitCode, state)
@@ -173,6 +179,7 @@ func containerProblem(pod *corev1.Pod, container corev1.ContainerStatus) Problem
 			state = "CrashLoopBackOff"
 		}
 		problem := newProblem(pod, state+detail, state, detail)
+		problem.Short = shortCrash(pod, container.Name, exit, state == reasonCrashLoop)
 		problem.Crash = &crashlog.Container{Namespace: pod.Namespace, Pod: pod.Name, Name: container.Name}
 		return problem
 	case waiting.Reason != "" && waiting.Reason != "ContainerCreating" && waiting.Reason != "PodInitializing":

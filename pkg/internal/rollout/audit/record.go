@@ -100,6 +100,8 @@ func WithRollback(newest *fleet.BundleRevisionSpec, rollback revision.Rollback, 
 
 func rollbackRecord(number int64, rollback revision.Rollback, now time.Time) fleet.ActionRecord {
 	rollback.Added, rollback.Message, rollback.Reason = "", safetext.Printable(rollback.Message, maxText), safetext.Printable(rollback.Reason, maxText)
+	rollback.Failure.Cause = safetext.Printable(rollback.Failure.Cause, maxText)
+	rollback.Failure.Cluster = safetext.Printable(rollback.Failure.Cluster, maxText)
 	record := fleet.ActionRecord{
 		Action: fleet.RolloutRollback, Revision: number, To: rollback.To, User: rollback.By, Automatic: rollback.PerCluster,
 		Annotation: rollback.String(), Time: metav1.NewTime(now),

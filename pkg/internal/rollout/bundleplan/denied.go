@@ -9,6 +9,7 @@ import (
 
 	"github.com/rancher/fleet/pkg/internal/rollout/revision"
 	"github.com/rancher/fleet/pkg/internal/status/bdstatus"
+	"github.com/rancher/fleet/pkg/internal/status/plural"
 )
 
 // mayHave reports whether the current Policies and keys let a cluster have a version. It may always keep or repair its own
@@ -94,5 +95,5 @@ func (p *planner) firstDenial() (first *Error, message string) {
 	if first == nil {
 		return nil, ""
 	}
-	return first, fmt.Sprintf("%v; it is withheld from %d cluster(s)", first, count)
+	return first, fmt.Sprintf("%v; it is withheld from %s", first, plural.Count(count, "cluster"))
 }

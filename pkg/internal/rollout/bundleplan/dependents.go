@@ -1,6 +1,10 @@
 package bundleplan
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/rancher/fleet/pkg/internal/status/plural"
+)
 
 // Dependents describes the Bundles that depend on one which is being removed from some clusters. The hub deletes a dependent's
 // BundleDeployment first, because an agent cannot tell a dependent that stays from one whose deletion is late.
@@ -32,5 +36,5 @@ func (d Dependents) Message() string {
 	if first == "" {
 		return ""
 	}
-	return fmt.Sprintf("removal from %d cluster(s) is waiting for bundles that depend on this one to be removed first, such as %s", len(d.Leaving), first)
+	return fmt.Sprintf("removal from %s is waiting for bundles that depend on this one to be removed first, such as %s", plural.Count(len(d.Leaving), "cluster"), first)
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/rancher/fleet/pkg/internal/rollout/decision"
 	"github.com/rancher/fleet/pkg/internal/rollout/stages"
 	"github.com/rancher/fleet/pkg/internal/status/bdstatus"
+	"github.com/rancher/fleet/pkg/internal/status/plural"
 	"github.com/rancher/fleet/pkg/internal/status/verdict"
 	"github.com/rancher/fleet/pkg/summary"
 	"github.com/rancher/fleet/pkg/target"
@@ -223,7 +224,8 @@ func (p *planner) stageReadiness(clusters readiness, counts fleet.BundleSummary)
 	switch {
 	case status.Reason == "", status.Reason == stages.ReasonRolledBack, progressing && len(p.stages.Closed) == 0, p.soakBlocksNoCluster():
 		return clusters
-	case progressing && p.pauseStopsStages() && p.summaryQuotes(CauseWorkspacePause, counts):
+	case progressing && p.pauseStopsStages() && p.summaryQuotes(CauseWorkspacePause, counts),
+		progressing && p.summaryQuotes(CauseGate, counts):
 		return readiness{reason: clusters.reason, message: clusters.message}
 	case progressing && slices.ContainsFunc(counts.NonReadyResources, verdict.HasProblem):
 		return readiness{reason: clusters.reason, message: joinMessages(clusters.message, status.Message)}
@@ -260,7 +262,7 @@ func (p *planner) clusterReadiness(counts fleet.BundleSummary) readiness {
 		if !p.summaryQuotes(CauseHeld, counts) {
 			message = joinMessages(advice, message)
 		}
-		count := fmt.Sprintf("%d cluster(s) are held after a restore", heldClusters)
+		count := plural.Count(heldClusters, "cluster") + " held after a restore"
 		if verdict.HasFailure(counts) {
 			message = joinMessages(message, count)
 		} else {

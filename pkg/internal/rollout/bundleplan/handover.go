@@ -11,6 +11,7 @@ import (
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/internal/rollout/successor"
 	"github.com/rancher/fleet/pkg/internal/status/bdstatus"
+	"github.com/rancher/fleet/pkg/internal/status/plural"
 )
 
 const (
@@ -66,8 +67,8 @@ func PlanHandover(s Succession, now time.Time) Handover {
 			h.RequeueAfter = DependencyPoll
 		}
 		if h.Keep.Insert(waiting...); len(waiting) > 0 && h.Message == "" {
-			h.Message = fmt.Sprintf("it keeps running on %d cluster(s) until its successor %s may be installed there; see fleet bundle explain %s",
-				len(waiting), next.Name, next.Name)
+			h.Message = fmt.Sprintf("it keeps running on %s until its successor %s may be installed there; see fleet bundle explain %s",
+				plural.Count(len(waiting), "cluster"), next.Name, next.Name)
 		}
 		next.keepInDoubt(&h, s.Deployments, now)
 	}

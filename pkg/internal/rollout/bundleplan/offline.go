@@ -7,6 +7,7 @@ import (
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/internal/status/bdstatus"
+	"github.com/rancher/fleet/pkg/internal/status/plural"
 )
 
 // maxOfflineNames limits how many offline clusters a Bundle's status names.
@@ -27,7 +28,7 @@ func (p *planner) withOffline(message string) string {
 	if count > maxOfflineNames {
 		offline = append(offline[:maxOfflineNames], "...")
 	}
-	return joinMessages(message, fmt.Sprintf("%d cluster(s) offline: %s", count, strings.Join(offline, ", ")))
+	return joinMessages(message, fmt.Sprintf("%s offline: %s", plural.Count(count, "cluster"), strings.Join(offline, ", ")))
 }
 
 func joinMessages(first, second string) string {

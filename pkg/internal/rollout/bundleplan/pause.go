@@ -12,6 +12,7 @@ import (
 	"github.com/rancher/fleet/pkg/internal/rollout/pause"
 	"github.com/rancher/fleet/pkg/internal/rollout/revision"
 	"github.com/rancher/fleet/pkg/internal/rollout/stages"
+	"github.com/rancher/fleet/pkg/internal/status/plural"
 	"github.com/rancher/fleet/pkg/names"
 	"github.com/rancher/fleet/pkg/target"
 )
@@ -104,7 +105,7 @@ func (p *planner) postponeRemovals() {
 		p.removals.postponed = message
 	}
 	if count := len(verdict.Remove) - len(due); count > 0 {
-		p.removals.postponed = fmt.Sprintf("removal from %d cluster(s) is waiting, because %s", count, p.removals.postponed)
+		p.removals.postponed = fmt.Sprintf("removal from %s is waiting, because %s", plural.Count(count, "cluster"), p.removals.postponed)
 	}
 	verdict.Remove = due
 }

@@ -31,7 +31,7 @@ func (p *planner) planAutomaticRollback() {
 		return
 	}
 	p.plan.Rollback = &revision.Rollback{
-		To: to, PerCluster: true, Rejected: p.History.Version, Reason: fleet.BundleReasonRolloutFailed,
+		To: to, PerCluster: true, Rejected: p.History.Version, Reason: fleet.BundleReasonRolloutFailed, Failure: p.stages.ShortFailure,
 		Message: safetext.Printable(safetext.Shorten(p.stages.Failure, maxRollbackMessage), maxRollbackMessage),
 	}
 }

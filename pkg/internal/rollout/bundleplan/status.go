@@ -15,6 +15,7 @@ import (
 	"github.com/rancher/fleet/pkg/internal/rollout/audit"
 	"github.com/rancher/fleet/pkg/internal/rollout/revision"
 	"github.com/rancher/fleet/pkg/internal/status/bdstatus"
+	"github.com/rancher/fleet/pkg/internal/status/plural"
 	"github.com/rancher/fleet/pkg/internal/status/verdict"
 	"github.com/rancher/fleet/pkg/policy"
 	"github.com/rancher/fleet/pkg/safetext"
@@ -140,7 +141,7 @@ func (p *planner) withNotes(r readiness) readiness {
 	case r.ready && p.removals.postponed != "":
 		r.reason, r.message = "", p.removals.postponed
 	case r.ready && deferred > 0:
-		r.reason, r.message = "", fmt.Sprintf("removal from %d cluster(s) is waiting for a Schedule window", deferred)
+		r.reason, r.message = "", fmt.Sprintf("removal from %s is waiting for a Schedule window", plural.Count(deferred, "cluster"))
 	case r.ready && len(p.Dependents.Leaving) > 0:
 		r.reason, r.message = "", p.Dependents.Message()
 	case r.ready:

@@ -13,6 +13,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/internal/status/plural"
 	"github.com/rancher/fleet/pkg/names"
 )
 
@@ -31,6 +32,8 @@ type Rollback struct {
 	// Reason and Message go into the RolledBack condition.
 	Reason  string `json:"reason,omitempty"`
 	Message string `json:"message,omitempty"`
+	// Failure is the part of an automatic rollback's Message that lists show.
+	Failure Failure `json:"failure,omitzero"`
 	// Recreated marks a Bundle that a sync had pruned. Its spec has no resources until the repository has it again.
 	Recreated bool `json:"recreated,omitempty"`
 	// OwnTargets is set if a recreated Bundle does not use the targets of its GitRepo.
@@ -39,6 +42,14 @@ type Rollback struct {
 	Added string `json:"added,omitempty"`
 	// By is the user, if known. It must stay the last field, which is where the admission policy fleet-bundle-rollback checks it.
 	By string `json:"by,omitempty"`
+}
+
+// Failure says in a few words why a version has failed.
+type Failure struct {
+	Cause string `json:"cause,omitempty"`
+	// Cluster is the first one with that cause, as "namespace/name". Others counts the rest.
+	Cluster string `json:"cluster,omitempty"`
+	Others  int    `json:"others,omitempty"`
 }
 
 // String returns the value of RollbackAnnotation.
@@ -73,7 +84,7 @@ func Describe(info fleet.RevisionInfo) string {
 	case info.ChartVersion != "":
 		return fmt.Sprintf("revision %d (chart version %s)", info.Revision, info.ChartVersion)
 	case info.Commit != "":
-		return fmt.Sprintf("revision %d (commit %.12s)", info.Revision, info.Commit)
+		return fmt.Sprintf("revision %d (commit %.8s)", info.Revision, info.Commit)
 	}
 	return fmt.Sprintf("revision %d", info.Revision)
 }
@@ -120,7 +131,7 @@ func SetSourceCondition(list *[]genericcondition.GenericCondition, bundles []*fl
 func joinFirst(items []string, separator string) string {
 	const maxNamed = 3
 	if more := len(items) - maxNamed; more > 0 {
-		items = append(items[:maxNamed:maxNamed], fmt.Sprintf("and %d more bundles", more))
+		items = append(items[:maxNamed:maxNamed], "and "+plural.Count(more, "more bundle"))
 	}
 	return strings.Join(items, separator)
 }

@@ -10,7 +10,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/internal/rollout/revision"
 	"github.com/rancher/fleet/pkg/internal/rollout/stages/strategy"
+	"github.com/rancher/fleet/pkg/internal/status/plural"
 	"github.com/rancher/fleet/pkg/target"
 )
 
@@ -56,8 +58,9 @@ type Result struct {
 	Accepted []fleet.ActionRecord
 	Gate
 	// Failure names the failed clusters and their causes, if they exceed maxFailures.
-	Failure   string
-	PodErrors PodErrors
+	Failure      string
+	ShortFailure revision.Failure
+	PodErrors    PodErrors
 	// Tolerated are the unconfirmed clusters that do not keep the version from becoming good.
 	Tolerated sets.Set[types.NamespacedName]
 	// RequeueAfter is the time until a soak or deadline expires, or zero.
@@ -125,7 +128,7 @@ func Evaluate(in Input) (Result, error) {
 	}
 	return Result{
 		Status: e.status, Record: record, Gates: e.gates, Accepted: e.accepted, Gate: gateOf(e.status, e.stages), Failure: failure, RequeueAfter: e.requeue,
-		Tolerated: tolerated, PodErrors: e.podErrors(),
+		Tolerated: tolerated, PodErrors: e.podErrors(), ShortFailure: e.shortFailure(),
 	}, nil
 }
 
@@ -238,7 +241,7 @@ func describeRestarts(status fleet.StageStatus) string {
 	if status.SoakRestarts == 0 {
 		return ""
 	}
-	return fmt.Sprintf("; the soak has restarted %d time(s)", status.SoakRestarts)
+	return "; the soak has restarted " + plural.Count(status.SoakRestarts, "time")
 }
 
 // complete reports whether the version has reached all clusters that can be expected to get it, and can fail on no more.

@@ -13,6 +13,7 @@ import (
 	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/internal/rollout/capability"
 	"github.com/rancher/fleet/pkg/internal/status/bdstatus"
+	"github.com/rancher/fleet/pkg/internal/status/plural"
 	"github.com/rancher/fleet/pkg/target"
 )
 
@@ -107,7 +108,7 @@ func (e *evaluation) describeFailure(first *cluster, failed []string, limit int)
 	default:
 		cause = fmt.Sprintf("%s (cluster %s: not ready within progressDeadline)", e.causeOfMissedDeadline(first), failed[0])
 	}
-	message := fmt.Sprintf("%s; %d cluster(s) failed (maxFailures %d)", cause, len(failed), limit)
+	message := fmt.Sprintf("%s; %s failed (maxFailures %d)", cause, plural.Count(len(failed), "cluster"), limit)
 	if len(failed) > 1 {
 		message += ": " + strings.Join(failed[:min(len(failed), maxNamed)], ", ")
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/internal/status/shortcause"
 	"github.com/rancher/fleet/pkg/safetext"
 )
 
@@ -81,8 +82,19 @@ func UnreadyCause(resources []fleet.NonReadyStatus) string {
 		const half = (MaxCause - len(separator)) / 2
 		return safetext.Shorten(UnreadyCause(unready), half) + separator + safetext.Shorten(UnreadyCause(unreadable), half)
 	}
-	best := slices.MaxFunc(resources, func(a, b fleet.NonReadyStatus) int { return cmp.Compare(severity(a), severity(b)) })
-	return withOthers(describeUnready(best, " is not ready"), len(resources)-1, "not ready")
+	return withOthers(describeUnready(mostSevere(resources), " is not ready"), len(resources)-1, "not ready")
+}
+
+// ShortUnreadyCause is UnreadyCause in a few words. It is empty if the agent reports none, or cannot read a resource.
+func ShortUnreadyCause(resources []fleet.NonReadyStatus) string {
+	if _, unreadable := SplitUnreadable(resources); len(resources) == 0 || len(unreadable) > 0 {
+		return ""
+	}
+	return shortcause.Limit(mostSevere(resources).ShortCause)
+}
+
+func mostSevere(resources []fleet.NonReadyStatus) fleet.NonReadyStatus {
+	return slices.MaxFunc(resources, func(a, b fleet.NonReadyStatus) int { return cmp.Compare(severity(a), severity(b)) })
 }
 
 func severity(r fleet.NonReadyStatus) int {

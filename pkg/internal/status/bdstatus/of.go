@@ -12,6 +12,7 @@ import (
 	"github.com/rancher/fleet/pkg/internal/registration/enrollment"
 	"github.com/rancher/fleet/pkg/internal/rollout/capability"
 	"github.com/rancher/fleet/pkg/internal/rollout/decision"
+	"github.com/rancher/fleet/pkg/internal/status/shortcause"
 	"github.com/rancher/fleet/pkg/registration"
 )
 
@@ -60,7 +61,7 @@ func (d delivery) progress() State {
 	case d.bd.Spec.DeploymentID == "":
 		return State{Phase: Pending, Reason: Rollout, Cause: causeFirstVersion}
 	case applied && notInstalled != nil && !reportsWait && d.report.Reason != Quarantined && d.report.Reason != MissingDependency:
-		return installFailure(notInstalled)
+		return d.installFailure(notInstalled)
 	case applied && status.Ready: // an error or a wait since then has not affected the release
 		return d.drift()
 	case applied && retriesError && d.readinessUnknown(): // an API outage also fails the agent's other requests
@@ -116,17 +117,18 @@ func (d delivery) currentReport() State {
 			s.Reason = Quarantined
 		}
 		s.Cause = cmp.Or(s.Cause, CauseUnknownError)
+		s.ShortCause = shortcause.Reported(&d.bd.Status, deployed.Message)
 	}
 	return s
 }
 
 // installFailure returns the state of an error that agents report as applied but not installed, such as invalid YAML.
-func installFailure(installed *genericcondition.GenericCondition) State {
+func (d delivery) installFailure(installed *genericcondition.GenericCondition) State {
 	// A conflict ends without a change to this bundle when the other one is removed, as after a rename.
 	retried := installed.Reason == fleet.BundleDeploymentReasonRetrying || installed.Reason == fleet.BundleDeploymentReasonReleaseConflict
 	return State{
 		Phase: Failed, Reason: ApplyError, Final: !retried, Since: timeOf(installed.LastUpdateTime),
-		Cause: cmp.Or(sentence(installed.Message), CauseUnknownError),
+		Cause: cmp.Or(sentence(installed.Message), CauseUnknownError), ShortCause: shortcause.Reported(&d.bd.Status, installed.Message),
 	}
 }
 
@@ -184,6 +186,7 @@ func (d delivery) starting() State {
 	if status.Running != nil {
 		s.Since = later(s.Since, status.Running.AppliedAt.Time)
 	}
+	s.ShortCause = ShortUnreadyCause(status.NonReadyStatus)
 	s.Unknown = d.readinessUnknown()
 	s = d.withStability(s)
 	s = d.withUnconfirmed(s)
@@ -195,9 +198,11 @@ func (d delivery) starting() State {
 			cause += "; " + s.Cause
 		}
 		s.Cause = sentence(cause)
+		s.ShortCause = ""
 	}
 	if notice := ManualChangeNotice(status); notice != "" {
 		s.Cause = sentence(notice + "; " + s.Cause)
+		s.ShortCause = ""
 	}
 	if d.missedDeadline(s) {
 		s.Phase = Failed

@@ -121,6 +121,8 @@ type State struct {
 	Released fleet.BundleState
 	// Cause is one sentence for people, with the cause first. It is empty if Reason is. Never parse it.
 	Cause string
+	// ShortCause is Cause in a few words. It is empty unless the agent reports one.
+	ShortCause string
 }
 
 // Target is what only the hub knows. Every field is optional.

@@ -20,7 +20,12 @@ type Commit struct {
 	Actions  []Action              `json:"actions,omitempty"`
 	// StillRolledBack is set on the newest commit. It names the bundles that run an earlier one.
 	StillRolledBack []string `json:"stillRolledBack,omitempty"`
+	// OutcomeOfRest is set if the commit was rolled back for only some of its bundles. It is the worst outcome of the others.
+	OutcomeOfRest fleet.RevisionOutcome `json:"outcomeOfRest,omitempty"`
 }
+
+// PartlyRolledBack is shown for a commit that only some of the bundles run.
+const PartlyRolledBack = "Partly rolled back"
 
 // Action is an approval, a skipped soak, a rollback or an undo.
 type Action struct {
@@ -63,8 +68,9 @@ func Of(t revision.Timeline) []Commit {
 			entry, commit := h.Entries[i], &commits[at]
 			if _, changedAgain := clusters[at]; !changedAgain {
 				commit.Bundles = append(commit.Bundles, h.Name)
-				if slices.Index(outcomeOrder, entry.Outcome) > slices.Index(outcomeOrder, commit.Outcome) {
-					commit.Outcome = entry.Outcome
+				commit.Outcome = worse(commit.Outcome, entry.Outcome)
+				if entry.Outcome != fleet.RevisionRolledBack {
+					commit.OutcomeOfRest = worse(commit.OutcomeOfRest, entry.Outcome)
 				}
 			}
 			commit.Actions = append(commit.Actions, ActionsOf(h, entry.Revision)...)
@@ -72,7 +78,19 @@ func Of(t revision.Timeline) []Commit {
 			commit.Clusters = max(commit.Clusters, clusters[at])
 		}
 	}
+	for i := range commits {
+		if commits[i].Outcome != fleet.RevisionRolledBack {
+			commits[i].OutcomeOfRest = ""
+		}
+	}
 	return commits
+}
+
+func worse(a, b fleet.RevisionOutcome) fleet.RevisionOutcome {
+	if slices.Index(outcomeOrder, b) > slices.Index(outcomeOrder, a) {
+		return b
+	}
+	return a
 }
 
 // FromStatus is Of for a reader that has only the status.history of a GitRepo, and that of each Bundle by its name.

@@ -38,6 +38,8 @@ type Deployment struct {
 	Proposed *decision.Proposal
 	// WantedRevision and RunningRevision are 0 if they are unknown.
 	WantedRevision, RunningRevision int64
+	// RolledBackFrom is the version of the Bundle that a rollback had rejected when Wanted replaced another one.
+	RolledBackFrom string
 	// FailingSince is when the agent reported the current failure, if there is one.
 	FailingSince time.Time
 	// BundleCommit is the Bundle's commit label when Wanted was last found to be its version.
@@ -87,6 +89,9 @@ func DeploymentOf(bd *fleet.BundleDeployment, state bdstatus.State) *Deployment 
 	d := &Deployment{Wanted: versionOf(bd, bd.Spec.DeploymentID, &bd.Spec.Options), BundleCommit: bd.Labels[fleet.CommitLabel], Resources: resourcesOf(bd)}
 	source, _ := handoff.SourceOf(bd)
 	d.Wanted.Commit = cmp.Or(source.Commit, d.BundleCommit)
+	if bd.Annotations[revision.PreviousAnnotation] != "" {
+		d.RolledBackFrom = source.Rejected
+	}
 	if bd.Spec.StagedDeploymentID != bd.Spec.DeploymentID {
 		d.Staged = versionOf(bd, bd.Spec.StagedDeploymentID, &bd.Spec.StagedOptions)
 	}
@@ -136,7 +141,7 @@ func resourcesOf(bd *fleet.BundleDeployment) Resources {
 		}
 		lines.WriteString(r.State + " " + resourceName(r.Kind, r.Namespace, r.Name) + "\n")
 	}
-	return Resources{lines: unique.Make(lines.String())}
+	return Resources{lines: unique.Make(lines.String()), Truncated: bd.Status.IncompleteState}
 }
 
 func resourceName(kind, namespace, name string) string {

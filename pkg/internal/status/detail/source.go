@@ -8,6 +8,7 @@ import (
 	"github.com/rancher/fleet/pkg/explain/delivery"
 	"github.com/rancher/fleet/pkg/internal/status/change"
 	"github.com/rancher/fleet/pkg/internal/status/fromstatus"
+	"github.com/rancher/fleet/pkg/internal/status/verdict"
 )
 
 // GitRepo is a GitRepo with its history.
@@ -41,6 +42,9 @@ type Bundle struct {
 	Partitions []fleet.PartitionStatus
 	CrashLog   *fleet.ClusterCrashLog
 	Changes    []change.Change
+	// Rollback is nil without one. Reached has the clusters that the status shows to have received the version that it rejects.
+	Rollback *verdict.Rollback
+	Reached  []string
 	// Status replaces the BundleDeployments for a user who may not list them.
 	Status *fromstatus.Bundle
 }
@@ -52,6 +56,15 @@ func BundleOf(b *fleet.Bundle) *Bundle {
 		Digest: b.Status.ResourcesSHA256Sum, History: b.Status.History, Changes: change.OfBundle(b), Status: fromstatus.Of(b),
 	}
 	d.CrashLog = b.Status.CrashLog
+	d.Rollback = verdict.RollbackOf(b)
+	if d.Rollback != nil && b.Status.Rollout != nil {
+		for _, c := range b.Status.Rollout.Unready {
+			d.Reached = append(d.Reached, c.Name)
+		}
+		for _, c := range b.Status.Rollout.RecentlyReady {
+			d.Reached = append(d.Reached, c.Name)
+		}
+	}
 	if b.Status.Rollout != nil {
 		d.Rollout, d.Partitions = *b.Status.Rollout, b.Status.PartitionStatus
 		d.Rollout.Unready, d.Rollout.RecentlyReady = nil, nil

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
 
+	"github.com/rancher/fleet/pkg/internal/status/shortcause"
 	"github.com/rancher/fleet/pkg/kube"
 )
 
@@ -55,7 +56,7 @@ func (w Writer[T, S, P]) Update(owner T, mutate func(*S)) (stored T, postponed b
 		change, wait = nil, 0 // a conflict repeats this function
 		after := P(status).DeepCopy()
 		mutate(after)
-		if equal(status, after) {
+		if shortcause.IsStored(status, after) {
 			return
 		}
 		change = new(w.Describe(status, after))

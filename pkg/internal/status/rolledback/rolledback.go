@@ -22,15 +22,18 @@ type Group struct {
 	Workspace string   `json:"workspace"`
 	GitRepo   string   `json:"gitRepo,omitempty"`
 	Bundles   []string `json:"bundles"`
+	// Automatic is set if the hub has rolled back one of them, because its version failed.
+	Automatic bool `json:"automatic,omitempty"`
 }
 
 // Add adds a bundle to its group. gitRepo may be empty.
-func Add(groups []Group, workspace, gitRepo, bundle string) []Group {
+func Add(groups []Group, workspace, gitRepo, bundle string, isAutomatic bool) []Group {
 	i := slices.IndexFunc(groups, func(g Group) bool { return gitRepo != "" && g.GitRepo == gitRepo && g.Workspace == workspace })
 	if i < 0 {
-		return append(groups, Group{Workspace: workspace, GitRepo: gitRepo, Bundles: []string{bundle}})
+		return append(groups, Group{Workspace: workspace, GitRepo: gitRepo, Bundles: []string{bundle}, Automatic: isAutomatic})
 	}
 	groups[i].Bundles = append(groups[i].Bundles, bundle)
+	groups[i].Automatic = groups[i].Automatic || isAutomatic
 	return groups
 }
 
@@ -38,13 +41,15 @@ func Add(groups []Group, workspace, gitRepo, bundle string) []Group {
 // their GitRepo if they were selected by it. Otherwise each gets a group, because the GitRepo's command would release others too.
 func Of(bundles []*fleet.Bundle, gitRepo string) (groups []Group) {
 	for _, b := range slices.SortedFunc(slices.Values(bundles), func(a, b *fleet.Bundle) int { return cmp.Compare(a.Name, b.Name) }) {
-		if b.DeletionTimestamp != nil || revision.Active(b).To == 0 {
+		rollback := revision.Active(b)
+		if b.DeletionTimestamp != nil || rollback.To == 0 {
 			continue
 		}
+		isAutomatic := rollback.Reason == fleet.BundleReasonRolloutFailed
 		if problem.RepoOf(b) == "" {
-			groups = Add(groups, b.Namespace, "", b.Name)
+			groups = Add(groups, b.Namespace, "", b.Name, isAutomatic)
 		} else {
-			groups = Add(groups, b.Namespace, gitRepo, b.Name)
+			groups = Add(groups, b.Namespace, gitRepo, b.Name, isAutomatic)
 		}
 	}
 	return groups
@@ -81,9 +86,14 @@ func (g Group) Names() string {
 	return names
 }
 
-// String returns two sentences for the user.
+// String returns the state and the advice for the user.
 func (g Group) String() string {
-	if len(g.Bundles) == 1 {
+	switch isOne := len(g.Bundles) == 1; {
+	case g.Automatic && isOne:
+		return fmt.Sprintf("Bundle %s is still rolled back. Push a fix. To try the failed version again instead, run `%s`.", g.Names(), g.Command())
+	case g.Automatic:
+		return fmt.Sprintf("Bundles %s are still rolled back. Push a fix for each. To try the same versions again instead, run `%s`.", g.Names(), g.Command())
+	case isOne:
 		return fmt.Sprintf("Bundle %s is still rolled back, until a new version changes it. To deploy its current version, run `%s`.", g.Names(), g.Command())
 	}
 	return fmt.Sprintf("Bundles %s are still rolled back, each until a new version changes it. To deploy their current versions, run `%s`.", g.Names(), g.Command())

@@ -17,7 +17,11 @@ const (
 
 // OfBundle returns the verdict of a Bundle, from its stored status alone.
 func OfBundle(b *fleet.Bundle) Verdict {
-	return ofRollout(b, "cluster").withDeployedVersion(b.Status.Conditions)
+	rollout := ofRollout(b, "cluster")
+	v := rollout.withDeployedVersion(b.Status.Conditions)
+	v.Headline = bundleHeadline(b, rollout)
+	v.Recovered = v.State == fleet.BundleReasonRolloutFailed && rollout.Level < Unhealthy
+	return v
 }
 
 // CauseOf returns why a Bundle's Ready condition is not True, even if only clusters that have never connected are the cause.

@@ -29,6 +29,8 @@ const onEarlierVersion = ", on an earlier version"
 type Cause struct {
 	Reason  bdstatus.Reason
 	Message string
+	// Short is the Message of a problem in a few words, if the agent reports that.
+	Short string
 }
 
 // Causes says why a bundle is not ready on a cluster. Neither part hides the other.
@@ -41,7 +43,7 @@ type Causes struct {
 
 // CausesOf returns what a BundleDeployment shows, relative to the version want. bd may be nil, and want may be empty.
 func CausesOf(bd *fleet.BundleDeployment, state bdstatus.State, want string) Causes {
-	reported := Cause{Reason: state.Reason, Message: state.Cause}
+	reported := Cause{Reason: state.Reason, Message: state.Cause, Short: state.ShortCause}
 	isProblem := state.Phase == bdstatus.Failed || state.Reason != bdstatus.MissingDependency && isProblemReason(state.Reason)
 	if !isProblem {
 		return Causes{Problem: problemBehindWait(bd), Wait: reported}
@@ -67,6 +69,7 @@ func problemBehindWait(bd *fleet.BundleDeployment) Cause {
 	problem := Cause{Reason: bdstatus.UnreadyReason(bd.Status.NonReadyStatus), Message: bdstatus.UnreadyCause(bd.Status.NonReadyStatus)}
 	if bd.Status.AppliedDeploymentID != bd.Spec.DeploymentID {
 		problem.Message += onEarlierVersion
+		problem.Short = bdstatus.ShortUnreadyCause(bd.Status.NonReadyStatus)
 	}
 	return problem
 }
@@ -111,6 +114,7 @@ func (c Causes) IsWaitVague() bool {
 func (c Causes) StoreIn(entry *fleet.NonReadyResource) {
 	entry.ProblemReason = string(c.Problem.Reason)
 	entry.ProblemMessage = c.Problem.Message
+	entry.ShortCause = c.Problem.Short
 	entry.WaitReason = string(c.Wait.Reason)
 	entry.WaitMessage = c.Wait.Message
 }
@@ -122,7 +126,7 @@ func StoredCauses(entry fleet.NonReadyResource) Causes {
 	}
 	if entry.ProblemReason != "" || entry.WaitReason != "" {
 		return Causes{
-			Problem: Cause{Reason: bdstatus.Reason(entry.ProblemReason), Message: entry.ProblemMessage},
+			Problem: Cause{Reason: bdstatus.Reason(entry.ProblemReason), Message: entry.ProblemMessage, Short: entry.ShortCause},
 			Wait:    Cause{Reason: bdstatus.Reason(entry.WaitReason), Message: entry.WaitMessage},
 		}
 	}

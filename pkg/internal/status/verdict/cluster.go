@@ -12,6 +12,9 @@ import (
 func OnCluster(entry fleet.NonReadyResource) Verdict {
 	causes := StoredCauses(entry)
 	v := Of(string(shownState(entry.State, causes.Problem.Reason)), cmp.Or(entry.Message, causes.String()))
+	if causes.Problem.Short != "" {
+		v.Headline = causes.headline("")
+	}
 	switch {
 	case entry.NeverConnected:
 		v.Level = Idle
@@ -111,5 +114,5 @@ func ClusterPausedMessage(cluster *fleet.Cluster) string {
 // OfCluster returns the verdict of the versions that were released to a cluster. It has no counts.
 func OfCluster(cluster *fleet.Cluster) Verdict {
 	v := ofSummary(cluster.Status.Summary, "bundle")
-	return Verdict{State: v.State, Level: v.Level, Message: v.Message}
+	return Verdict{State: v.State, Level: v.Level, Message: v.Message, Headline: clusterHeadline(cluster.Status.Summary)}
 }

@@ -18,7 +18,7 @@ var stateLevels = levelTable{
 	Idle:          {"", NeverConnected, Deleting, "Leaving", "Revoked", "Unknown", "Not started", "Disabled", "Superseded", "Paused"},
 	Healthy:       {"Ready", "Connected", "Running", "UpToDate", "Done", "Passed"},
 	Waiting:       {"Pending", "WaitApplied", New, "Syncing", "Registering", "Waiting", "Upgrading", "Progressing"},
-	NeedsDecision: {"Modified", "OutOfSync", NoTargets, RolledBack, "Missing", "Orphaned", "Retained", "Leftover"},
+	NeedsDecision: {"Modified", "OutOfSync", NoTargets, RolledBack, "Partly rolled back", "Missing", "Orphaned", "Retained", "Leftover"},
 	Unhealthy:     {"NotReady", "Offline", "Silent"},
 	Failing:       {"ErrApplied", "Failed", "Blocked", "Rejected", "CredentialInvalid", "CloneSuspected", "NotSynced", "Outdated"},
 }

@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"cmp"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -23,8 +24,31 @@ func OfSource(status *fleet.StatusBase, sync SyncState) Verdict {
 	if sync.State != "" {
 		return v
 	}
-	return v.withDeployedVersion(status.Conditions)
+	v = v.withDeployedVersion(status.Conditions)
+	if v.Level > Waiting {
+		v.Headline = status.Display.Headline
+	}
+	return v
 }
+
+// IsPartlyRolledBack reports whether a source with several bundles has a rollback, and is still unhealthy on a cluster.
+func IsPartlyRolledBack(status *fleet.StatusBase) bool {
+	hasSeveralBundles := status.Summary.DesiredReady > status.DesiredReadyClusters
+	return hasSeveralBundles && activeRollback(status.Conditions) != nil && ofSummary(status.Summary, "bundle").Level >= Unhealthy
+}
+
+// BrokenBesides returns the most urgent Bundle that is broken now, and its message, if the given one has recovered by a rollback.
+func BrokenBesides(first *fleet.Bundle, unready []*fleet.Bundle) (broken *fleet.Bundle, message string) {
+	if first == nil || !OfBundle(first).Recovered {
+		return nil, ""
+	}
+	candidates := slices.DeleteFunc(slices.Clone(unready), func(b *fleet.Bundle) bool { return !IsBroken(b) })
+	broken, v := MostUrgent(candidates, fleet.BundleSummary{})
+	return broken, v.Message
+}
+
+// IsBroken reports whether a Bundle is unhealthy or failing now. A failure that a rollback has ended does not count.
+func IsBroken(b *fleet.Bundle) bool { return ofRollout(b, "cluster").Level >= Unhealthy }
 
 // ofSource is OfSource without regard to which version is being rolled out.
 func ofSource(status *fleet.StatusBase, sync SyncState) Verdict {

@@ -8,6 +8,7 @@ import (
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
 	"github.com/rancher/fleet/pkg/internal/status/bdstatus"
+	"github.com/rancher/fleet/pkg/internal/status/plural"
 	"github.com/rancher/fleet/pkg/safetext"
 )
 
@@ -144,11 +145,17 @@ func describe(s fleet.BundleSummary, sorted []fleet.NonReadyResource, noun strin
 	var described []bdstatus.Reason
 	for i, entry := range sorted {
 		problem := StoredCauses(entry).Problem.Reason
-		isFurtherFailure := OnCluster(entry).Level == Failing && !slices.Contains(described, problem) && len(described) < maxFailures
-		if i == 0 || isFurtherFailure {
-			described = append(described, problem)
+		isFurtherFailure := OnCluster(entry).Level == Failing && !slices.Contains(described, problem)
+		if i > 0 && !isFurtherFailure {
+			continue
+		}
+		described = append(described, problem)
+		if len(described) <= maxFailures {
 			text = join(text, fmt.Sprintf("%s (%s %s)", messageOf(entry), noun, nameWithOthers(s, entry)))
 		}
+	}
+	if more := len(described) - maxFailures; more > 0 {
+		text = join(text, "and "+plural.Count(more, "more failure"))
 	}
 	return text
 }

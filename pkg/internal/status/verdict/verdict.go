@@ -31,6 +31,10 @@ type Verdict struct {
 	Level Level `json:"level"`
 	// Message has the cause. A problem comes before a wait.
 	Message string `json:"message,omitempty"`
+	// Headline is Message as lists show it. It is empty if there is no shorter form.
+	Headline string `json:"headline,omitempty"`
+	// Recovered is set if a failed version was rolled back, and no cluster is unhealthy now.
+	Recovered bool `json:"recovered,omitempty"`
 	// Ready and Joined count clusters, without the NeverConnected ones.
 	Ready          int `json:"ready"`
 	Joined         int `json:"joined"`
@@ -49,7 +53,23 @@ func (v Verdict) WithState(state, message string) Verdict {
 	v.State = state
 	v.Level = LevelOf(state)
 	v.Message = message
+	v.Headline = ""
+	v.Recovered = false
 	return v
+}
+
+// Brief returns the text for a row of a list.
+func (v Verdict) Brief() string { return cmp.Or(v.Headline, v.Message) }
+
+// BrokenFirst orders verdicts by level, worst first, except that one that has recovered follows all that are unhealthy now.
+func BrokenFirst(a, b Verdict) int {
+	current := func(v Verdict) Level {
+		if v.Recovered {
+			return NeedsDecision
+		}
+		return v.Level
+	}
+	return cmp.Or(WorstFirst(current(a), current(b)), WorstFirst(a.Level, b.Level))
 }
 
 // Count returns a text such as "2/3".
@@ -76,6 +96,9 @@ func (v Verdict) WaitsOnlyForFirstJoins() bool {
 // CompareAttention orders the rows of a list: those that need attention first, worst first, and those that have never connected
 // last. The others are equal, so that a rollout does not move them.
 func CompareAttention(a, b Verdict) int {
+	if a.Level.NeedsAttention() && b.Level.NeedsAttention() {
+		return BrokenFirst(a, b)
+	}
 	rank := func(v Verdict) Level {
 		switch {
 		case v.Level.NeedsAttention():

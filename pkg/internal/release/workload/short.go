@@ -1,0 +1,57 @@
+package workload
+
+// This file words the short causes. It shortens only messages of Kubernetes, and keeps one that it does not recognize.
+
+import (
+	"fmt"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/rancher/fleet/pkg/internal/runtime/lazyregexp"
+	"github.com/rancher/fleet/pkg/internal/status/shortcause"
+)
+
+var (
+	missingObject = lazyregexp.New(`(secret|configmap|persistentvolumeclaim) "[^"]+" not found|couldn't find key \S+ in \w+ \S+`)
+	// nodeCounts differ between clusters that have the same problem.
+	nodeCounts = lazyregexp.New(`^0/\d+ nodes are available: (?:\d+ )?|(, )\d+ `)
+	refusedPod = lazyregexp.New(`^.*pods "[^"]*" is forbidden: `)
+)
+
+func shortProblem(reason, detail string) string {
+	switch missing := missingObject.FindString(detail); {
+	case missing != "":
+		return shortcause.Limit(missing)
+	case detail == "":
+		return shortcause.Limit(reason)
+	case reason == corev1.PodReasonUnschedulable:
+		why, _, _ := strings.Cut(detail+" ", ". ") // the other sentences are about preemption
+		why = strings.ReplaceAll(nodeCounts.ReplaceAllString(why, "$1"), "node(s)", "nodes")
+		return shortcause.Limit("cannot schedule a Pod (" + strings.TrimSpace(why) + ")")
+	}
+	return shortcause.Limit(reason + " (" + strings.TrimSuffix(detail, ".") + ")")
+}
+
+func shortRefusal(message string) string {
+	return shortcause.Limit("cannot create a Pod (" + refusedPod.ReplaceAllString(message, "") + ")")
+}
+
+func shortCrash(pod *corev1.Pod, container string, exit *corev1.ContainerStateTerminated, isRepeated bool) string {
+	why := fmt.Sprint("exit code ", exit.ExitCode)
+	if exit.Reason != "" && exit.Reason != "Error" && exit.Reason != "Completed" { // such as OOMKilled
+		why = exit.Reason
+	}
+	switch owner := metav1.GetControllerOf(pod); {
+	case isRepeated:
+		return shortcause.Limit("container " + container + " keeps crashing (" + why + ")")
+	case owner != nil && owner.Kind == jobKind.Kind:
+		return shortJobFailure(owner.Name, why)
+	}
+	return shortcause.Limit("container " + container + " crashed (" + why + ")")
+}
+
+func shortJobFailure(job, why string) string {
+	return shortcause.Limit("Job " + job + " failed (" + why + ")")
+}
