@@ -64,6 +64,8 @@ type HubOptions struct {
 	WithCounters bool
 	// WithControllerRelay puts a TCP relay between the controller and the API server, which Hub.Overload needs.
 	WithControllerRelay bool
+	// ProfileLoad profiles the agent's load scenarios. Program must have a profiler.
+	ProfileLoad bool
 	// Out gets the progress of builds.
 	Out io.Writer
 }

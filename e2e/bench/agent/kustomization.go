@@ -21,7 +21,7 @@ func MeasureKustomization(ctx context.Context, hub bench.HubOptions) (*Load, err
 	return onJoinedBed(ctx, hub, func(ctx context.Context, b *bed) (*Load, error) {
 		hub.Tell("installing a large kustomization")
 		stop := bench.SamplePrivateMemory(b.agent.PID())
-		load, err := b.measureDelivery(ctx, []*fleet.Bundle{bundle}, b.createBundle)
+		load, err := b.measureDelivery(ctx, "install", []*fleet.Bundle{bundle}, b.createBundle)
 		peak := stop()
 		if err != nil {
 			return nil, err

@@ -43,13 +43,13 @@ func measureLifecycle(ctx context.Context, hub bench.HubOptions, releases, compo
 		hub.Tell("installing, upgrading and uninstalling %d releases of %d objects", releases, 4*components)
 		stop := bench.SamplePrivateMemory(b.agent.PID())
 		defer func() { privatePeak = stop() }()
-		if result.Install, err = b.measureDelivery(ctx, first, b.createBundle); err != nil {
+		if result.Install, err = b.measureDelivery(ctx, "install", first, b.createBundle); err != nil {
 			return nil, err
 		}
-		if result.Upgrade, err = b.measureDelivery(ctx, second, b.updateBundle); err != nil {
+		if result.Upgrade, err = b.measureDelivery(ctx, "upgrade", second, b.updateBundle); err != nil {
 			return nil, err
 		}
-		return b.measureLoad(ctx, releases, func() error { return b.uninstall(ctx, second) })
+		return b.measureLoad(ctx, "uninstall", releases, func() error { return b.uninstall(ctx, second) })
 	})
 	if err != nil {
 		return result, err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"os"
 	"slices"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 
 	"github.com/rancher/fleet/e2e/bench"
 	"github.com/rancher/fleet/e2e/count"
+	"github.com/rancher/fleet/e2e/internal/profiler"
 	"github.com/rancher/fleet/e2e/proc"
 	"github.com/rancher/fleet/e2e/stage"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
@@ -49,7 +51,7 @@ type Load struct {
 func MeasureReleases(ctx context.Context, hub bench.HubOptions) (*Load, error) {
 	return onJoinedBed(ctx, hub, func(ctx context.Context, b *bed) (*Load, error) {
 		hub.Tell("installing %d releases", manyReleases)
-		return b.measureDelivery(ctx, smallBundles(manyReleases), b.createBundle)
+		return b.measureDelivery(ctx, "install", smallBundles(manyReleases), b.createBundle)
 	})
 }
 
@@ -71,7 +73,7 @@ func MeasureCharts(ctx context.Context, hub bench.HubOptions) (*Load, error) {
 			return nil, err
 		}
 		hub.Tell("upgrading the large charts")
-		return b.measureDelivery(ctx, versions[1], b.updateBundle)
+		return b.measureDelivery(ctx, "upgrade", versions[1], b.updateBundle)
 	})
 }
 
@@ -85,7 +87,14 @@ func smallBundles(n int) []*fleet.Bundle {
 
 // onJoinedBed runs a scenario on a new hub, once the agent of its cluster is ready.
 func onJoinedBed(ctx context.Context, hub bench.HubOptions, scenario func(context.Context, *bed) (*Load, error)) (*Load, error) {
+	sockets, err := os.MkdirTemp("", "fleet-pprof-")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = os.RemoveAll(sockets) }()
+	hub.ControllerEnv = append(slices.Clone(hub.ControllerEnv), profiler.SocketsVariable+"="+sockets)
 	return onBed(ctx, Options{Hub: hub}, func(b *bed, ctx context.Context, running func() (*proc.Process, error)) (_ *Load, err error) {
+		b.sockets = sockets
 		if _, err := b.join(ctx); err != nil {
 			return nil, err
 		}
@@ -156,11 +165,24 @@ func (b *bed) deliver(ctx context.Context, bundles []*fleet.Bundle, write bundle
 	return nil
 }
 
-func (b *bed) measureDelivery(ctx context.Context, bundles []*fleet.Bundle, write bundleWriter) (*Load, error) {
-	return b.measureLoad(ctx, len(bundles), func() error { return b.deliver(ctx, bundles, write) })
+func (b *bed) measureDelivery(ctx context.Context, step string, bundles []*fleet.Bundle, write bundleWriter) (*Load, error) {
+	return b.measureLoad(ctx, step, len(bundles), func() error { return b.deliver(ctx, bundles, write) })
 }
 
-func (b *bed) measureLoad(ctx context.Context, bundles int, run func() error) (*Load, error) {
+// startProfiles profiles the agent, the controller and both API servers until stop is called.
+func (b *bed) startProfiles(ctx context.Context, phase string) (stop func()) {
+	if !b.o.Hub.ProfileLoad {
+		return func() {}
+	}
+	return profiler.Start(ctx, b.o.Hub, phase, map[string]profiler.Source{
+		processAgent:                               profiler.OfFleet(b.sockets, b.agent.PID),
+		bench.ProcessController:                    profiler.OfFleet(b.sockets, func() int { return b.PIDs()[bench.ProcessController] }),
+		bench.ProcessAPIServer:                     profiler.OfAPIServer(b.Hub.Hub.Kube),
+		clusterName + "-" + bench.ProcessAPIServer: profiler.OfAPIServer(b.edge.Kube),
+	})
+}
+
+func (b *bed) measureLoad(ctx context.Context, step string, bundles int, run func() error) (*Load, error) {
 	for _, record := range b.records {
 		if _, err := record.Read(); err != nil {
 			return nil, err
@@ -168,6 +190,7 @@ func (b *bed) measureLoad(ctx context.Context, bundles int, run func() error) (*
 	}
 	hub, cluster := b.records[onHub], b.records[onCluster]
 	hubStart, clusterStart := len(hub.Entries), len(cluster.Entries)
+	defer b.startProfiles(ctx, fmt.Sprintf("%d-%s", bundles, step))()
 	before, err := b.look()
 	if err != nil {
 		return nil, err

@@ -44,6 +44,8 @@ type bed struct {
 	bundles int
 	agent   *proc.Process
 	records map[string]*bench.Record
+	// sockets is the folder of the profilers' sockets.
+	sockets string
 }
 
 // Measure raises a hub and a cluster, has the cluster join, delivers bundles and removes both.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/rancher/fleet/e2e/bench"
 	"github.com/rancher/fleet/e2e/bench/simulated"
+	"github.com/rancher/fleet/e2e/internal/profiler"
 	"github.com/rancher/fleet/pkg/agent/pace"
 	"github.com/rancher/fleet/pkg/config"
 )
@@ -88,7 +89,7 @@ func Measure(ctx context.Context, o Options) (Run, error) {
 	o.WorkspaceSize = min(cmp.Or(o.WorkspaceSize, o.Clusters), o.Clusters)
 	o.Hub.WithoutAudit, o.Hub.WithCounters, o.Hub.Timeout = true, true, runTimeout
 	o.Hub.WithControllerRelay = o.APIServerCores > 0
-	o.Hub.ControllerEnv = append(slices.Clone(o.Hub.ControllerEnv), socketsVariable+"="+sockets)
+	o.Hub.ControllerEnv = append(slices.Clone(o.Hub.ControllerEnv), profiler.SocketsVariable+"="+sockets)
 	return bench.On(ctx, o.Hub, func(ctx context.Context, h *bench.Hub) (Run, error) {
 		m := &measurement{
 			Options: o, hub: h, sockets: sockets, meter: meter{processes: map[string]metered{}}, contacts: contacts{},

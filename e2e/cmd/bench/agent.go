@@ -11,6 +11,7 @@ import (
 	"github.com/rancher/fleet/e2e/bench"
 	"github.com/rancher/fleet/e2e/bench/agent"
 	"github.com/rancher/fleet/e2e/cmd/internal/commandline"
+	"github.com/rancher/fleet/e2e/internal/profiler"
 )
 
 const agentName = "agent"
@@ -24,6 +25,7 @@ func agentCommand() *cli.Command {
 			&cli.IntFlag{Name: "timed", Usage: "number of bundles to time sequentially", Value: 20},
 			&cli.DurationFlag{Name: "rest", Usage: "how long to count idle requests", Value: 2 * time.Minute},
 			&cli.StringSliceFlag{Name: "scenario", Usage: "run load scenarios instead: releases (500 small Helm releases), charts (11 large upgrades), kustomization (one of 4 MB), lifecycle (install, upgrade and uninstall 200 small and 20 large releases)"},
+			&cli.BoolFlag{Name: "profile", Usage: "write CPU and heap profiles of each step of a scenario to " + profiler.Dir},
 		),
 		Action: runAgent,
 	}
@@ -35,6 +37,9 @@ func runAgent(c *cli.Context) error {
 	}
 	if c.IsSet("scenario") {
 		return runAgentLoad(c)
+	}
+	if c.Bool("profile") {
+		return commandline.Refusal(c, "--profile needs --scenario; see scripts/bench agent --help")
 	}
 	sizes := slices.Clone(c.IntSlice("releases"))
 	slices.Sort(sizes)

@@ -22,12 +22,19 @@ func runAgentLoad(c *cli.Context) error {
 	}) {
 		return commandline.Refusal(c, "--scenario must list releases, charts, kustomization or lifecycle, and --runs at least 1; see scripts/bench agent --help")
 	}
+	if c.Bool("profile") && c.Int("runs") > 1 {
+		return commandline.Refusal(c, "--profile keeps the profiles of only one run; remove --runs")
+	}
+	if err := buildForProfile(c); err != nil {
+		return err
+	}
 	place, err := prepare(c)
 	if err != nil {
 		return err
 	}
 	defer place.remove()
 	runs, err := repeat(c, place, "an agent under load", func(hub bench.HubOptions) (run agent.LoadRun, err error) {
+		hub.ProfileLoad = c.Bool("profile")
 		for _, name := range scenarios {
 			if name == lifecycleScenario {
 				if run.Lifecycle, err = agent.MeasureLifecycle(c.Context, hub); err != nil {

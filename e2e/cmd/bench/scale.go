@@ -17,7 +17,6 @@ import (
 	"github.com/rancher/fleet/e2e/bench"
 	"github.com/rancher/fleet/e2e/bench/scale"
 	"github.com/rancher/fleet/e2e/cmd/internal/commandline"
-	"github.com/rancher/fleet/e2e/lab"
 )
 
 const (
@@ -85,20 +84,8 @@ func prepareScale(c *cli.Context) error {
 		return commandline.Refusal(c, "--apiserver-cores must be at least 0.01")
 	case c.Bool(overloadName) && os.Geteuid() != 0:
 		return commandline.Refusal(c, "--overload creates a cgroup; run it as root")
-	case !c.Bool("profile"):
-		return nil
-	case c.IsSet("fleet") || c.IsSet("baseline"):
-		return commandline.Refusal(c, "--profile builds its own binary; remove --fleet and --baseline")
 	}
-	root, err := lab.FindRoot()
-	if err != nil {
-		return err
-	}
-	program, err := scale.BuildWithProfiler(c.Context, root)
-	if err != nil {
-		return err
-	}
-	return c.Set("fleet", program)
+	return buildForProfile(c)
 }
 
 // hostManyAgents adjusts the settings that all simulated agents share.

@@ -10,7 +10,7 @@ import (
 	"strconv"
 )
 
-// scripts/bench scale --profile adds this file to the fleet binary, which otherwise has no profiler.
+// A benchmark's --profile adds this file to the fleet binary, which otherwise has no profiler.
 func init() {
 	dir := os.Getenv("BENCH_PPROF_SOCKETS")
 	if dir == "" {
