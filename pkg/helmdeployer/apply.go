@@ -77,7 +77,7 @@ func (op *operation) excludeFromPruning() error {
 func (op *operation) install() (*release.Release, error) {
 	request := op.helmRequest()
 	request.TakeOwnership = op.job.helm().TakeOwnership || op.job.Agent || !op.state.isNew()
-	installed, err := op.helm.Install(request)
+	installed, err := op.helm.Install(op.ctx, request)
 	// Helm checks ownership before it writes. Examining only its refusals saves a request for each object.
 	if _, refused := errors.AsType[helmaction.OwnershipError](err); !refused {
 		return installed, err
@@ -86,7 +86,7 @@ func (op *operation) install() (*release.Release, error) {
 		return nil, err
 	}
 	request.TakeOwnership = true
-	return op.helm.Install(request)
+	return op.helm.Install(op.ctx, request)
 }
 
 func (op *operation) upgrade() (*release.Release, error) {

@@ -13,6 +13,7 @@ import (
 	"k8s.io/cli-runtime/pkg/resource"
 	"k8s.io/client-go/util/retry"
 
+	"github.com/rancher/fleet/pkg/helmdeployer/internal/bulkread"
 	"github.com/rancher/fleet/pkg/helmdeployer/render"
 	"github.com/rancher/fleet/pkg/internal/release/nsorigin"
 	"github.com/rancher/fleet/pkg/names"
@@ -54,7 +55,8 @@ func (c *Client) remove(resources kube.ResourceList, cause deletionCause, policy
 		steps[i] = &step{info: info, policy: policy, facts: objectFacts{cause: cause}, usersIn: usersIn}
 		plan[info] = steps[i]
 	}
-	planErr := c.byKind(resources, func(info *resource.Info) error { return failed("deleting", info, c.planStep(plan[info])) })
+	listed := bulkread.Metadata(c.ctx, c.identity.Metadata, resources).Found
+	planErr := c.byKind(resources, func(info *resource.Info) error { return failed("deleting", info, c.planStep(plan[info], listed[info])) })
 	planErr = errors.Join(planErr, c.observeOwnedClaims(steps...))
 	defer c.finishRetention(steps)
 	if err := c.recordVolumes(steps...); err != nil {
@@ -78,7 +80,7 @@ func oncePerNamespace[T any](read func(namespace string) (T, error)) func(namesp
 }
 
 func (c *Client) replan(s *step) error {
-	if err := c.planStep(s); err != nil {
+	if err := c.planStep(s, nil); err != nil {
 		return err
 	}
 	if err := c.observeOwnedClaims(s); err != nil {
@@ -90,27 +92,41 @@ func (c *Client) replan(s *step) error {
 	return c.execute(s)
 }
 
-// planStep reads an object and decides what to do with it.
-func (c *Client) planStep(s *step) (err error) {
+// observeObject reads a step's object, unless a list has just returned it.
+func (c *Client) observeObject(s *step, listed *metav1.ObjectMeta) (err error) {
+	if listed != nil { // never a CRD
+		c.observeMetadata(s, listed)
+		return nil
+	}
 	var live *unstructured.Unstructured
-	s.action, s.facts = "", objectFacts{cause: s.facts.cause}
-	if s.info, live, err = c.getInAnyVersion(s.info); err != nil {
+	if s.info, live, err = c.getInAnyVersion(s.info); err != nil || live == nil {
 		return err
 	}
-	if live != nil {
-		f := &s.facts
-		s.uid, s.version, s.wasRetained = live.GetUID(), live.GetResourceVersion(), isRetained(live)
-		f.exists, f.terminating = true, live.GetDeletionTimestamp() != nil
-		f.ours, f.others = c.whose(live)
-		f.hook, f.installed = hasHookAnnotation(live), f.ours && live.GetLabels()[render.HashLabel] != "" && !runsOnce(s.info)
-		f.excluded, f.keepPolicy = c.retained[idOf(s.info)], hasKeepPolicy(live)
-		if isNamespace(s.info) {
-			f.namespaceFacts = c.namespaceFactsOf(live)
-		}
-		if IDOf(live).GroupKind == crdKind {
-			s.defines.Group, _, _ = unstructured.NestedString(live.Object, "spec", "group")
-			s.defines.Kind, _, _ = unstructured.NestedString(live.Object, "spec", "names", "kind")
-		}
+	c.observeMetadata(s, live)
+	if IDOf(live).GroupKind == crdKind {
+		s.defines.Group, _, _ = unstructured.NestedString(live.Object, "spec", "group")
+		s.defines.Kind, _, _ = unstructured.NestedString(live.Object, "spec", "names", "kind")
+	}
+	return nil
+}
+
+func (c *Client) observeMetadata(s *step, live metav1.Object) {
+	f := &s.facts
+	s.uid, s.version, s.wasRetained = live.GetUID(), live.GetResourceVersion(), isRetained(live)
+	f.exists, f.terminating = true, live.GetDeletionTimestamp() != nil
+	f.ours, f.others = c.whose(live)
+	f.hook, f.installed = hasHookAnnotation(live), f.ours && live.GetLabels()[render.HashLabel] != "" && !runsOnce(s.info)
+	f.excluded, f.keepPolicy = c.retained[idOf(s.info)], hasKeepPolicy(live)
+	if isNamespace(s.info) {
+		f.namespaceFacts = c.namespaceFactsOf(live)
+	}
+}
+
+// planStep observes an object and decides what to do with it. listed may be nil.
+func (c *Client) planStep(s *step, listed *metav1.ObjectMeta) error {
+	s.action, s.facts = "", objectFacts{cause: s.facts.cause}
+	if err := c.observeObject(s, listed); err != nil {
+		return err
 	}
 	if s.facts.ours && (s.facts.keepPolicy || whyNamespaceStays(s.facts) != "") {
 		_ = c.observeReceivers(s) // it stays either way, and can be adopted later

@@ -3,11 +3,13 @@
 package helmaction
 
 import (
+	"context"
 	"strings"
 	"time"
 
 	"helm.sh/helm/v3/pkg/action"
 	"helm.sh/helm/v3/pkg/chartutil"
+	"helm.sh/helm/v3/pkg/kube"
 	"helm.sh/helm/v3/pkg/postrender"
 	"helm.sh/helm/v3/pkg/release"
 	"helm.sh/helm/v3/pkg/storage"
@@ -17,7 +19,7 @@ import (
 	"github.com/rancher/fleet/pkg/helmdeployer/render"
 )
 
-// Runner runs the actions of one operation on a release. They take no context, because Helm would return on its cancellation
+// Runner runs the actions of one operation on a release. Helm gets no context, because it would return on its cancellation
 // while it is still writing. The client's context ends their requests and waits instead.
 type Runner struct {
 	// Releases stores the revisions. Its MaxHistory applies to all actions.
@@ -63,8 +65,8 @@ type OwnershipError struct{ error }
 func (e OwnershipError) Unwrap() error { return e.error }
 
 // Install creates the first revision, or replaces a release that has no deployed one.
-func (r *Runner) Install(request Request) (*release.Release, error) {
-	config, err := r.checkedConfig(request.Rendered)
+func (r *Runner) Install(ctx context.Context, request Request) (*release.Release, error) {
+	config, err := r.checkedConfig(request.Rendered, func(infos kube.ResourceList) error { return r.skipReadsOfMissing(ctx, infos) })
 	if err != nil {
 		return nil, err
 	}
@@ -87,7 +89,7 @@ func (r *Runner) Install(request Request) (*release.Release, error) {
 
 // Upgrade creates the next revision, and prunes the objects that it no longer has.
 func (r *Runner) Upgrade(request Request) (*release.Release, error) {
-	config, err := r.checkedConfig(request.Rendered)
+	config, err := r.checkedConfig(request.Rendered, nil)
 	if err != nil {
 		return nil, err
 	}

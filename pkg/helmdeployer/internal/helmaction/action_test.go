@@ -62,7 +62,7 @@ func (f *fixture) request(manifests ...string) Request {
 
 // installAndUpgrade fills the history, so that the next upgrade begins by deleting a revision.
 func (f *fixture) installAndUpgrade(manifests ...string) {
-	_, err := f.Install(f.request(manifests...))
+	_, err := f.Install(f.t.Context(), f.request(manifests...))
 	require.NoError(f.t, err)
 	_, err = f.Upgrade(f.request(manifests...))
 	require.NoError(f.t, err)
@@ -97,7 +97,7 @@ func TestHelmWritesNothingWithoutTheRenderedObjects(t *testing.T) {
 		t.Run(name+" in an install", func(t *testing.T) {
 			f := newFixture(t)
 			f.postRenderer = postRenderer
-			_, err := f.Install(f.request(first, second, hook))
+			_, err := f.Install(t.Context(), f.request(first, second, hook))
 			require.ErrorIs(t, err, ErrManifestMismatch)
 			assert.Empty(t, f.server.Writes())
 		})
@@ -115,7 +115,7 @@ func TestHelmWritesNothingWithoutTheRenderedObjects(t *testing.T) {
 
 func TestStorageRejectsARevisionWithoutTheRenderedObjects(t *testing.T) {
 	f := newFixture(t)
-	config, err := f.checkedConfig(f.request(first).Rendered)
+	config, err := f.checkedConfig(f.request(first).Rendered, nil)
 	require.NoError(t, err)
 	require.ErrorIs(t, config.Releases.Create(&release.Release{Name: "app", Version: 1}), ErrManifestMismatch)
 }
@@ -169,11 +169,11 @@ func TestInstallReportsAnExistingObjectAsOwnershipError(t *testing.T) {
 	f := newFixture(t)
 	f.server.Put(&corev1.ConfigMap{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"}, ObjectMeta: metav1.ObjectMeta{Namespace: "apps", Name: "first"}})
 	request := f.request(first)
-	_, err := f.Install(request)
+	_, err := f.Install(t.Context(), request)
 	require.ErrorAs(t, err, &OwnershipError{})
 	assert.Empty(t, f.server.Writes())
 
 	request.TakeOwnership = true
-	_, err = f.Install(request)
+	_, err = f.Install(t.Context(), request)
 	require.NoError(t, err)
 }

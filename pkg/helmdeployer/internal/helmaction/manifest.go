@@ -22,8 +22,8 @@ import (
 // ErrManifestMismatch reports that Helm was about to apply other objects than the rendered ones.
 var ErrManifestMismatch = errors.New("Helm does not have the objects that Fleet rendered, so they were not applied: report this as a bug in Fleet")
 
-// checkedConfig returns the configuration for one install or upgrade.
-func (r *Runner) checkedConfig(rendered *render.Result) (*action.Configuration, error) {
+// checkedConfig returns the configuration for one install or upgrade. onParsed, if set, gets the objects of the new manifest.
+func (r *Runner) checkedConfig(rendered *render.Result, onParsed func(kube.ResourceList) error) (*action.Configuration, error) {
 	manifest, err := rendered.Run(nil)
 	if err != nil {
 		return nil, err
@@ -32,7 +32,7 @@ func (r *Runner) checkedConfig(rendered *render.Result) (*action.Configuration, 
 	releases.Driver = completingDriver{Driver: releases.Driver, rendered: rendered, manifest: manifest.Bytes()}
 	config := r.config()
 	config.Releases = &releases
-	config.KubeClient = &checkingClient{Client: r.client, manifest: manifest.Bytes()}
+	config.KubeClient = &checkingClient{Client: r.client, manifest: manifest.Bytes(), onParsed: onParsed}
 	return config, nil
 }
 
@@ -41,6 +41,7 @@ func (r *Runner) checkedConfig(rendered *render.Result) (*action.Configuration, 
 type checkingClient struct {
 	*cluster.Client
 	manifest []byte
+	onParsed func(kube.ResourceList) error
 	checked  bool
 }
 
@@ -57,7 +58,11 @@ func (c *checkingClient) Build(reader io.Reader, validate bool) (kube.ResourceLi
 		return nil, err
 	}
 	c.checked = true
-	return c.Client.Build(&actual, validate)
+	infos, err := c.Client.Build(&actual, validate)
+	if err != nil || c.onParsed == nil {
+		return infos, err
+	}
+	return infos, c.onParsed(infos)
 }
 
 // completingDriver completes a revision when Helm first stores it, which is before Helm runs any hook.
