@@ -120,6 +120,7 @@ func shortenMessages(status *fleet.BundleStatus) {
 		for i := range s.NonReadyResources {
 			entry := &s.NonReadyResources[i]
 			shorten(&entry.Message, &entry.ProblemMessage, &entry.WaitMessage)
+			entry.ShortCause = "" // lists then show the message
 		}
 	}
 }

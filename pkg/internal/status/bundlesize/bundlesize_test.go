@@ -80,9 +80,11 @@ func TestFittedKeepsTheReasonOfAFailure(t *testing.T) {
 			s.Summary = fleet.BundleSummary{DesiredReady: 500, NotReady: 500, NonReadyResources: []fleet.NonReadyResource{
 				{Name: "ws/cluster-0", State: fleet.NotReady, Reason: "PodError", ProblemReason: "PodError", ProblemMessage: "it crashed", Unlisted: 499},
 			}}
+			s.Summary.NonReadyResources[0].ShortCause = strings.Repeat("x", 480)
 		})(&bundle.Status)
 		assert.LessOrEqual(t, sizeOf(bundle), etcdLimit-requestOverhead)
 		assert.True(t, verdict.HasFailure(bundle.Status.Summary), "%d KiB", kib)
+		assert.Empty(t, bundle.Status.Summary.NonReadyResources[0].ShortCause, "%d KiB", kib)
 	}
 }
 
