@@ -152,7 +152,7 @@ func TestARepeatedSkipSoakNamesItsCommit(t *testing.T) {
 	skipped := fleet.StageStatus{State: fleet.StagePassed, SoakSkippedBy: "joe"}
 	h.put("Bundle", bundleWithTwoSoaks(stages.ReasonProgressing, skipped, fleet.StageStatus{State: fleet.StageProgressing}))
 
-	assert.Regexp(t, `\(commit abcdef0123\).* already skipped by joe.* use --commit`, commandOutput(t, 0, "gitrepo skip-soak shop --yes"))
+	assert.Regexp(t, `\(commit abcdef01\).* already skipped by joe.* use --commit`, commandOutput(t, 0, "gitrepo skip-soak shop --yes"))
 	assert.NotContains(t, commandOutput(t, 0, "gitrepo skip-soak shop --yes --commit abcdef0"), "use --commit")
 }
 

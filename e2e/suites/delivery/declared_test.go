@@ -38,7 +38,7 @@ func TestTheApproverFindsAFailingShopAmongDeclaredOnes(t *testing.T) {
 
 	o.push(version("till", "web:1", "targetCustomizations: [{clusterName: shop-300, yaml: {overlays: [broken]}}]"),
 		gittest.Files{"till/overlays/broken/web.yaml": version("till", node.Unpullable, "")["till/web.yaml"]})
-	o.awaitFirstScreen("status", `GitRepos: 0/1 ready \(1 NotReady\) .* Bundles: 1/2 ready \(1 NotReady\) .*ImagePullBackOff.*shop-300`)
+	o.awaitFirstScreen("status", `GitRepos: 0/1 ready \(1 NotReady\) .* Bundles: 1/2 ready \(1 NotReady\) .*cannot pull \S+ on shop-300`)
 	o.awaitFirstScreen("bundle explain shop-till", `NotReady, 2/3 clusters ready.*shop-300 NotReady .*ImagePullBackOff.*shop-298 Ready .* 297 declared`)
 
 	t.Log("A canary that has never connected blocks the rollout.")

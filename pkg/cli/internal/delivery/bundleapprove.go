@@ -94,7 +94,7 @@ func rolloutRevision(bundle *fleet.Bundle) (int64, string) {
 		switch {
 		case r.Version != bundle.Status.Rollout.Version:
 		case r.Commit != "":
-			return r.Revision, output.Printable(fmt.Sprintf("revision %d (commit %.12s)", r.Revision, r.Commit), output.MaxSentence)
+			return r.Revision, output.Printable(fmt.Sprintf("revision %d (commit %.8s)", r.Revision, r.Commit), output.MaxSentence)
 		default:
 			return r.Revision, fmt.Sprintf("revision %d", r.Revision)
 		}

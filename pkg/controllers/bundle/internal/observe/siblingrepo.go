@@ -36,7 +36,7 @@ func (o *Observer) syncWait(bundle, dependency *fleet.Bundle) (string, error) {
 	if err := errors.Join(ownErr, otherErr); err != nil {
 		return "", fmt.Errorf("reading GitRepos: %w", err)
 	}
-	wait := fmt.Sprintf("waiting for GitRepo %s/%s of dependency %s to sync commit %.12s", dependency.Namespace, other, dependency.Name, commit)
+	wait := fmt.Sprintf("waiting for GitRepo %s/%s of dependency %s to sync commit %.8s", dependency.Namespace, other, dependency.Name, commit)
 	if ownRepo != nil && otherRepo != nil && lagsBehind(otherRepo, ownRepo, commit) {
 		return wait + failureOf(otherRepo, bundle.Namespace), nil
 	}
