@@ -79,10 +79,12 @@ api    Failed   cannot pull example.com/api:2 on edge-1
                 and edge-2
 web    Ready    -
 `},
-		"a cut would hide the image": {"Bundles\n  api\tFailed\tcannot pull registry.example.com/team/app:typo\n", 58, true, `
+		"a cut would hide the image": {"Bundles\n  api\tFailed\tcannot pull registry.example.com/team/app:typo\n  web\tFailed\tcrashed\n", 58, true, `
 Bundles
   api   Failed
     cannot pull registry.example.com/team/app:typo
+  web   Failed
+    crashed
 `},
 		"columns do not fit": {"NAME\tSTATE\tTOKEN\tAGE\nrequest-0123456789\tPending\tfactory\t5m\n", 30, true, `
 NAME                 STATE

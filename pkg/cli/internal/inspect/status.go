@@ -68,8 +68,9 @@ func printStatus(out io.Writer, r overview.Report, s overview.Snapshot) error {
 	return output.Table(output.CutMessages(out), func(table io.Writer) {
 		printControllers(table, r)
 		printGateway(table, r)
-		printPausesAndRollbacks(table, r)
+		printPauses(table, r)
 		printSections(table, r)
+		printRollbacks(table, r)
 		printApprovals(table, r)
 		printExpiries(table, r, s)
 		printTokens(table, r)
@@ -96,7 +97,7 @@ func printGateway(table io.Writer, r overview.Report) {
 	}
 }
 
-func printPausesAndRollbacks(table io.Writer, r overview.Report) {
+func printPauses(table io.Writer, r overview.Report) {
 	if r.RestorePause != "" {
 		fmt.Fprintf(table, "\nNo release changes without a confirmation, because %s.\n", r.RestorePause)
 		fmt.Fprintln(table, hub.RestorePauseException)
@@ -106,6 +107,9 @@ func printPausesAndRollbacks(table io.Writer, r overview.Report) {
 			return p.Subject() + "\t" + p.Record.String()
 		})
 	}
+}
+
+func printRollbacks(table io.Writer, r overview.Report) {
 	if len(r.RolledBack) > 0 {
 		output.Section(table, "\nStill rolled back", r.RolledBack, statusPauses, func(g rolledback.Group) string {
 			if g.Automatic {

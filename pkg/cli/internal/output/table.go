@@ -141,12 +141,15 @@ func (t *fittedTable) layoutOf(rows [][]string) layout {
 	if l.header != nil && runewidth.StringWidth(lastCell(l.header)) > l.room {
 		l.room = 0
 	}
-	l.movesMessages = l.room < minMessageWidth || slices.ContainsFunc(rows, func(row []string) bool { return !t.isReadable(lastCell(row), l.room) })
+	l.movesMessages = l.room <= 0 || slices.ContainsFunc(rows, func(row []string) bool { return !t.isReadable(lastCell(row), l.room) })
 	return l
 }
 
 // isReadable reports whether a column is wide enough for a message. A cut that hides most of it probably hides the cause.
 func (t *fittedTable) isReadable(message string, room int) bool {
+	if room < minMessageWidth {
+		return runewidth.StringWidth(message) <= room
+	}
 	lines := wrapToColumns(message, room)
 	if slices.ContainsFunc(lines, func(line string) bool { return runewidth.StringWidth(line) > room }) {
 		return false
@@ -156,7 +159,9 @@ func (t *fittedTable) isReadable(message string, room int) bool {
 
 func (t *fittedTable) addRow(l layout, row []string) {
 	start, message := l.align(row), lastCell(row)
-	if !l.movesMessages || (l.room > 0 && runewidth.StringWidth(message) <= l.room) {
+	fits := l.room > 0 && runewidth.StringWidth(message) <= l.room
+	followsOthers := t.cutsMessages && message != "-" // an overview is easier to scan if all messages start in one column
+	if !l.movesMessages || (fits && !followsOthers) {
 		for _, line := range t.messageLines(message, l.room, 1) {
 			t.addLine(start + line)
 			start = strings.Repeat(" ", t.width-l.room)
