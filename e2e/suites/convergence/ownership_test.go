@@ -105,6 +105,26 @@ func TestEditWithoutManagedFields(t *testing.T) {
 	assert.Equal(t, "Ingress Egress", s.field(networkPolicy(""), typesPath))
 }
 
+func TestAdditionsSurviveWithoutManagedFields(t *testing.T) {
+	const probe = "livenessProbe: {tcpSocket: {port: 80}}"
+	withEntry := func(name string) (workload, config string) {
+		container := "image: app:1, env: [{name: " + name + ", value: a}]"
+		workload = deployment(container+", "+probe, "initContainers: [{name: init, "+container+"}]")
+		return workload, strings.Replace(configMap, "metadata:", "data: {"+name+": a}, metadata:", 1)
+	}
+	s := newSite(t)
+	s.deploy(withEntry("bundle"))
+	workload, config := withEntry("local")
+	for _, manifest := range []string{workload, config} {
+		s.applyAs("operator", manifest)
+		s.patchAs("restore", manifest, "{metadata: {managedFields: [{}]}}")
+	}
+	assert.Empty(t, s.deploy(web, configMap))
+	assert.Equal(t, "local", s.field(web, "{..env[*].name}"))
+	assert.JSONEq(t, `{"local": "a"}`, s.field(configMap, "{.data}"))
+	assert.Empty(t, s.field(web, "{..livenessProbe}{..initContainers}"), "neither defaults nor additions keep a dropped parent")
+}
+
 // A bundle that adopts the objects of another one does not have their earlier manifests.
 func TestEditWithoutEarlierManifest(t *testing.T) {
 	s := newSite(t)

@@ -76,6 +76,30 @@ func (ch change) dropped(fields *fieldpath.Set) *fieldpath.Set {
 	return fields.Difference(fields.RecursiveDifference(filter(fields, ch.drops)))
 }
 
+// stringMaps have independent keys. In other fields, an undeclared key may be a default that is invalid on its own.
+var stringMaps = []string{"annotations", "binaryData", "data", "labels", "limits", "requests"}
+
+// collectionsInUse returns the lists and string maps that this revision drops, but in which a set has an entry that the bundle did
+// not declare. It omits those below another dropped field, such as the variables of a removed container.
+func (ch change) collectionsInUse(fields *fieldpath.Set) *fieldpath.Set {
+	inUse := fieldpath.NewSet()
+	for entry := range fields.All() {
+		if len(entry) < 2 {
+			continue
+		}
+		collection := entry[:len(entry)-1]
+		name := collection[len(collection)-1].FieldName
+		isListItem := entry[len(entry)-1].FieldName == nil
+		isMapKey := name != nil && slices.Contains(stringMaps, *name)
+		isAddition := (isListItem || isMapKey) && !ch.drops(entry)
+		if isAddition && ch.drops(collection) {
+			inUse.Insert(collection)
+		}
+	}
+	otherDropped := filter(fields.Difference(inUse), ch.drops)
+	return inUse.RecursiveDifference(otherDropped)
+}
+
 func filter(fields *fieldpath.Set, keep func(fieldpath.Path) bool) *fieldpath.Set {
 	kept := fieldpath.NewSet()
 	for path := range fields.All() {

@@ -70,8 +70,8 @@ func (m *managers) wasDerived(ch change, field derived.Field, live any) bool {
 	return (ours.Has(field.Source) || omittedSource) && explains(ch.live)
 }
 
-// creators are the other client-side managers that write whole objects. The last one stands for an unknown writer.
-var creators = []string{"kubectl-client-side-apply", "kubectl-create", "before-first-apply"}
+// creators are the other client-side managers that write whole objects.
+var creators = []string{"kubectl-client-side-apply", "kubectl-create", unknownManager}
 
 // hasChosen reports whether another manager has set a derived field itself. A tool that creates an object without server-side
 // apply also becomes the owner of all its defaults, so there only the record of "kubectl apply" counts.

@@ -21,6 +21,8 @@ const (
 	kubectlManager = "kubectl"
 	// sharedManager owns the fields that another bundle applied to an object before this one took it over.
 	sharedManager = "fleetagent-shared"
+	// unknownManager gets all existing fields when an object without managedFields is applied.
+	unknownManager = "before-first-apply"
 )
 
 // clientSideManagers are the names under which Fleet writes without server-side apply.
@@ -98,7 +100,11 @@ func (m *managers) migrate(ch change) (changed bool) {
 		if !entry.yieldsDroppedFields() {
 			continue
 		}
-		taken := ch.dropped(entry.set)
+		candidates := entry.set
+		if entry.Manager == unknownManager { // it also stands for users and controllers, whose entries must stay
+			candidates = candidates.Difference(ch.collectionsInUse(entry.set))
+		}
+		taken := ch.dropped(candidates)
 		left := entry.set.Difference(taken)
 		if slices.Contains(clientSideManagers, entry.Manager) {
 			taken = taken.Union(filter(left, func(path fieldpath.Path) bool { return declares(ch.desired, path) }))

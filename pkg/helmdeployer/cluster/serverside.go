@@ -99,7 +99,10 @@ func (c *Client) applyExisting(info *resource.Info, ch change) (err error) {
 func (m *managers) takeRemovedFields(info *resource.Info, ch *change) bool {
 	ch.outdated = m.outdatedFields(info, *ch)
 	// A first entry would keep the API server from recording an owner of the other fields. See completeFirstApply.
-	claimed := len(ch.live.GetManagedFields()) > 0 && m.claim(ch.outdated)
+	if len(ch.live.GetManagedFields()) == 0 {
+		return false
+	}
+	claimed := m.claim(ch.outdated)
 	return m.migrate(*ch) || claimed
 }
 
