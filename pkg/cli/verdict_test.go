@@ -205,7 +205,7 @@ func TestFailuresComeFirst(t *testing.T) {
 			r.settle()
 			r.disconnect("edge")
 			r.serve()
-			assert.Regexp(t, "zulu Connected .*Pod web-1: "+crashText+".* edge Offline .* canary Connected", commandOutput(t, 0, "cluster list"))
+			assert.Regexp(t, "zulu Connected .*web is in "+crashText+".* edge Offline .* canary Connected", commandOutput(t, 0, "cluster list"))
 			assert.Equal(t, "fleet-default/canary fleet-default/edge fleet-default/zulu", commandOutput(t, 0, "cluster list -o name"))
 			assert.Regexp(t, `"canary".*"edge".*"zulu"`, commandOutput(t, 0, "cluster list -o json"))
 		},

@@ -74,7 +74,7 @@ func TestPages(t *testing.T) {
 		"bundles/shop-worker": {want: []string{"fleet bundle rollback shop-worker -n fleet-default --undo", "ConfigMap shop/app was modified outside Fleet"}},
 		"bundles/redis":       {want: []string{"HelmOp redis index.yaml: not found", "fleet helmop explain redis"}},
 		"gitrepos/shop": {[]string{
-			"https://git.example.com/shop at main", "41d07be6 shop-worker 9f3c2ab1 2 bundles", "Partly rolled back 9f3c2ab1 Release 2.4", "Ready 41d07be6 Raise the memory limit",
+			"https://git.example.com/shop at main", "41d07be6 shop-worker 9f3c2ab1 2 bundles", "Partly rolled back Failing 9f3c2ab1 Release 2.4", "Ready 41d07be6 Raise the memory limit",
 			"fleet gitrepo pause shop", "fleet gitrepo rollback shop -n fleet-default --to " + good.Commit,
 		}, []string{"gitrepo resume", "billing"}},
 		"gitrepos/" + long:     {want: []string{"of-long"}},

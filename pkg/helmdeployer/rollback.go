@@ -103,8 +103,10 @@ func (op *operation) rollback(failure error, before snapshot, unlock func()) err
 	}
 	// Last, because the hooks of the failed version may need its level.
 	if err = errors.Join(err, op.revertNamespace()); err != nil {
+		failure = shortcause.With(failure, shortcause.Of(failure)+" (helm.atomic could not undo it)")
 		return op.classify(errors.Join(failure, err), true)
 	}
+	failure = shortcause.With(failure, shortcause.Of(failure)+" (undone by helm.atomic)")
 	return op.classify(fmt.Errorf("release %s failed, and has been %s: %w", op.owner.Name, outcome, failure), true)
 }
 

@@ -46,9 +46,15 @@ func Aggregate(status *fleet.StatusBase, bundles []*fleet.Bundle, deployments []
 		shown.Message = cause + "; " + shown.Message
 		first = broken
 	}
+	if first != nil || message == "" { // otherwise no Bundle describes the problem
+		shown.Headline = verdict.SourceHeadline(bundles, first)
+	}
 	if advice := approvalAdvice(bundles); advice != "" {
 		message += "; " + advice
 		shown.Message += "; " + advice
+		if shown.Headline != "" {
+			shown.Headline += "; " + advice
+		}
 	}
 	if shown.State == verdict.NeverConnected && status.Summary.Ready > 0 { // another bundle runs on a cluster
 		shown.State = string(fleet.Ready)
@@ -57,9 +63,7 @@ func Aggregate(status *fleet.StatusBase, bundles []*fleet.Bundle, deployments []
 		ReadyBundleDeployments: fmt.Sprintf("%d/%d", status.Summary.Ready, status.Summary.DesiredReady),
 		State:                  string(worst), Message: shortened(shown.Message, conditions.MaxMessage), Error: worst == fleet.ErrApplied,
 	}
-	if first != nil || message == "" { // otherwise no Bundle describes the problem
-		status.Display.Headline = shortened(verdict.SourceHeadline(bundles, first), conditions.MaxMessage)
-	}
+	status.Display.Headline = shortened(shown.Headline, conditions.MaxMessage)
 	if message == "" {
 		return true, ""
 	}

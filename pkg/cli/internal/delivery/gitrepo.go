@@ -206,8 +206,11 @@ func printSourceTail(t *output.Text, r delivery.Row, list []genericcondition.Gen
 	t.Field("Unknown", strings.Join(unknown, "; "))
 	t.Line("\nBundles (see `fleet bundle explain %s/NAME` for each cluster):", r.Workspace)
 	bundles = slices.SortedStableFunc(slices.Values(bundles), func(a, b delivery.Row) int { return verdict.CompareAttention(a.Verdict, b.Verdict) })
-	for i := range bundles {
+	for i, b := range bundles {
 		bundles[i].Verdict.Headline = "" // an explanation has the whole message
+		if b.Message != "" && !strings.Contains(b.Message, b.RolledBack) {
+			bundles[i].Message += "; " + b.RolledBack
+		}
 	}
 	return cmp.Or(t.Err, printBundles(t.Out, bundles, r.Workspace, t.Now))
 }

@@ -57,7 +57,7 @@ func (e *evaluation) shortFailure() (failure revision.Failure) {
 			if !c.failed || !c.released || c.works() {
 				continue
 			}
-			cause := shortcause.Limit(cmp.Or(c.state.ShortCause, e.lastPodError(c).shortCause, e.causeOfMissedDeadline(c)))
+			cause := shortcause.Limit(e.shortCauseOn(c))
 			switch failure.Cause {
 			case "":
 				failure = revision.Failure{Cause: cause, Cluster: c.Key().String()}
@@ -67,6 +67,14 @@ func (e *evaluation) shortFailure() (failure revision.Failure) {
 		}
 	}
 	return failure
+}
+
+// shortCauseOn is causeOfMissedDeadline in a few words.
+func (e *evaluation) shortCauseOn(c *cluster) string {
+	if last := e.lastPodError(c).shortCause; last != "" && c.state.ShortCause == "" && c.state.Unready() {
+		return "not ready (last error: " + last + ")"
+	}
+	return cmp.Or(c.state.ShortCause, e.causeOfMissedDeadline(c))
 }
 
 // causeOfMissedDeadline keeps the current cause, because the Pod error may have been fixed.
