@@ -68,7 +68,8 @@ func (r *reading) checkPods(ctx context.Context, key Key, live *unstructured.Uns
 		state.problem = verdict.Problem.OrSame(state.problem)
 	}
 	if found.NotReady != nil {
-		found.shortCause = state.problem.Short
+		// A refusal is in the message before the Pods are read, and a short cause that came later would not update the Bundle.
+		found.shortCause = cmp.Or(state.problem.Short, seen.RefusalInCondition().Short)
 		if history.Job.Failure != "" {
 			found.shortCause = history.Job.ShortCause(key.Name)
 		}

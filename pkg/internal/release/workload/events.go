@@ -38,10 +38,7 @@ func EventSelector(uid types.UID) string {
 // refusal returns why the workload's controller cannot create a Pod. An Event outlasts its cause, so it counts only while a Pod
 // is missing, and none has been created since.
 func (o Observed) refusal() Problem {
-	if condition := trueCondition(o.Object, "ReplicaFailure"); condition != nil && condition["reason"] == reasonFailedCreate {
-		message, _ := condition["message"].(string)
-		problem := newRefusal(message)
-		problem.InCondition = true
+	if problem := o.RefusalInCondition(); problem.Exists() {
 		return problem
 	}
 	if !o.lacksPods() {
@@ -56,6 +53,17 @@ func (o Observed) refusal() Problem {
 		return Problem{}
 	}
 	return newRefusal(messageOf(newest))
+}
+
+// RefusalInCondition returns why a Pod cannot be created, if the workload's own status reports that. It needs no Pods or Events.
+func (o Observed) RefusalInCondition() Problem {
+	if condition := trueCondition(o.Object, "ReplicaFailure"); condition != nil && condition["reason"] == reasonFailedCreate {
+		message, _ := condition["message"].(string)
+		problem := newRefusal(message)
+		problem.InCondition = true
+		return problem
+	}
+	return Problem{}
 }
 
 func newRefusal(message string) Problem {

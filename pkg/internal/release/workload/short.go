@@ -35,6 +35,7 @@ func shortProblem(reason, detail string) string {
 }
 
 func shortRefusal(message string) string {
+	message, _, _ = strings.Cut(message, ", used: ") // a quota's usage differs between clusters
 	return shortcause.Limit("cannot create a Pod (" + refusedPod.ReplaceAllString(message, "") + ")")
 }
 

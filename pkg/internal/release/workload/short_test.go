@@ -16,6 +16,7 @@ func TestShortCauses(t *testing.T) {
 			"0/3 nodes are available: 1 Insufficient cpu, 2 node(s) had untolerated taint {example.com/a: b}. preemption: 0/3 nodes are available."),
 		"cannot schedule a Pod (no nodes available to schedule pods)": shortProblem("Unschedulable", "no nodes available to schedule pods"),
 		"Evicted (The node was low on memory)":                        shortProblem("Evicted", "The node was low on memory."),
+		"cannot create a Pod (exceeded quota: q, requested: cpu=1)":   shortRefusal(`pods "web-x" is forbidden: exceeded quota: q, requested: cpu=1, used: cpu=2, limited: cpu=2`),
 		"cannot create a Pod (exceeded quota: q)":                     shortRefusal(`Error creating: pods "web-x" is forbidden: exceeded quota: q`),
 		"container web keeps crashing (OOMKilled)":                    shortCrash(&corev1.Pod{}, "web", &corev1.ContainerStateTerminated{ExitCode: 137, Reason: "OOMKilled"}, true),
 		"Job migrate failed (exit code 3)":                            shortCrash(ofJob, "main", &corev1.ContainerStateTerminated{ExitCode: 3, Reason: "Error"}, false),
