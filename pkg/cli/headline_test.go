@@ -85,7 +85,7 @@ func TestSourceNamesTheBrokenBundleBeforeTheRollback(t *testing.T) {
 		assert.Regexp(t, "RolloutFailed, partly rolled back .* app-worker: cannot schedule .* on canary; 1 other bundle rolled back", commandOutput(t, 0, "gitrepo list"))
 		assert.Regexp(t, "^Pod web-1: Unschedulable.*app-worker.*rolled back", conditions.GetCondition(r.sourceStatus().Conditions, "Ready").Message)
 		assert.Regexp(t, "22222222 Partly rolled back .*Not ready now: app-worker.*Push a fix", commandOutput(t, 0, "gitrepo history apps"))
-		assert.Regexp(t, "Push a fix.*--undo", commandOutput(t, 1, "gitrepo wait apps --timeout 1s"))
+		assert.Regexp(t, "Not ready now: app-worker.*Push a fix.*--undo", commandOutput(t, 1, "gitrepo wait apps --timeout 1s"))
 	})
 }
 

@@ -52,7 +52,7 @@ func (c commandLine) approve(b *bundle, stage string) action {
 
 func (c commandLine) rollback(kind string, object link, rolledBack bool) action {
 	if rolledBack {
-		return c.action("Undo the rollback, and deploy the current version", kind+" rollback", object, "--undo")
+		return c.action("Push a fix, or undo the rollback to deploy the rejected version again", kind+" rollback", object, "--undo")
 	}
 	return c.action("Roll back to the last good version", kind+" rollback", object)
 }

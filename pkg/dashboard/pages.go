@@ -86,7 +86,7 @@ func (m *model) bundleRows(bundles []*bundle) (rows []listRow) {
 }
 
 func paginateRows(rows []listRow, size int, noun string, at *url.URL) paged[listRow] {
-	slices.SortStableFunc(rows, func(a, b listRow) int { return verdict.WorstFirst(a.Verdict.Level, b.Verdict.Level) })
+	slices.SortStableFunc(rows, func(a, b listRow) int { return verdict.BrokenFirst(a.Verdict, b.Verdict) })
 	return paginate(rows, size, noun, at, noun)
 }
 

@@ -258,6 +258,10 @@ func (w *BundleWait) checkRollback(ctx context.Context, b *fleet.Bundle) error {
 		reason += ": " + rollback.Message
 	}
 	err = final(reason)
+	broken := slices.DeleteFunc(slices.Clone(now), func(other *fleet.Bundle) bool { return other.Name == b.Name || !verdict.IsBroken(other) })
+	if len(broken) > 0 {
+		err = fmt.Errorf("%w\nNot ready now: %s (see `fleet bundle list`)", err, bdstatus.AndMore(broken[0].Name, len(broken)-1))
+	}
 	for _, group := range rolledback.Of(now, w.GitRepo) {
 		err = fmt.Errorf("%w\n%s", err, group)
 	}

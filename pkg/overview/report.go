@@ -252,7 +252,9 @@ func (s Snapshot) agentUpgrade(c *fleet.Cluster) Item {
 		return cmp.Or(cmp.Compare(b.Workspace, c.Namespace), cmp.Compare(b.Name, name))
 	})
 	if found && s.Bundles[i].Agent && s.Bundles[i].State != string(fleet.Ready) {
-		return newItem(c.Namespace, c.Name, s.Bundles[i].State, s.Bundles[i].Message)
+		item := newItem(c.Namespace, c.Name, s.Bundles[i].State, s.Bundles[i].Message)
+		item.Verdict.Headline = s.Bundles[i].Verdict.Headline
+		return item
 	}
 	if outdated := s.outdatedAgent(c); outdated != "" {
 		return newItem(c.Namespace, c.Name, "Outdated", outdated)

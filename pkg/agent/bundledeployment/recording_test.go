@@ -222,8 +222,11 @@ func (r *recording) asText(value any) string {
 	return string(data)
 }
 
+// shortErrorField is left out, because the recordings are those of a release without it. An additional write still shows.
+var shortErrorField = regexp.MustCompile(`,"shortError":(null|\{[^{}]*\})`)
+
 func (r *recording) compareWith(file string) {
-	got := r.text.String()
+	got := shortErrorField.ReplaceAllString(r.text.String(), "")
 	for _, generated := range generatedValues {
 		got = generated.pattern.ReplaceAllString(got, generated.replacement)
 	}

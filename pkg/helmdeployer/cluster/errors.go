@@ -11,6 +11,7 @@ import (
 	"k8s.io/cli-runtime/pkg/resource"
 
 	"github.com/rancher/fleet/pkg/internal/runtime/lazyregexp"
+	"github.com/rancher/fleet/pkg/internal/status/plural"
 	"github.com/rancher/fleet/pkg/internal/status/shortcause"
 )
 
@@ -26,8 +27,19 @@ func failed(verb string, info *resource.Info, err error) error {
 // decodingContext matches what the API server puts before the field that it cannot decode.
 var decodingContext = lazyregexp.New(`^.*(strict decoding error|cannot be handled as a \w+|failed to create typed patch object \([^)]*\)): `)
 
+// syntaxRule matches the description and the regular expression that follow an invalid name or label.
+var syntaxRule = lazyregexp.New(`: [^:]* must [^:]*consist of .*| \(e\.g\. .*regex used for validation.*`)
+
 // shortRejection names the object once. Most errors of the API server already do.
 func shortRejection(info *resource.Info, err error) string {
+	if causes := causesOf(err); apierrors.IsInvalid(err) && len(causes) > 0 && causes[0].Field != "" {
+		field := strings.TrimPrefix(causes[0].Field, "spec.template.spec.")
+		why := syntaxRule.ReplaceAllString(longValue.ReplaceAllString(causes[0].Message, ""), "")
+		if len(causes) > 1 {
+			why += ", and " + plural.Count(len(causes)-1, "more error")
+		}
+		return fmt.Sprintf("%s is invalid (%s: %s)", describe(info), field, strings.TrimPrefix(why, "Invalid value: "))
+	}
 	cause := decodingContext.ReplaceAllString(err.Error(), "")
 	if strings.Contains(cause, `"`+info.Name+`" is `) {
 		return cause

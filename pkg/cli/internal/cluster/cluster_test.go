@@ -49,7 +49,7 @@ func TestAListOfClustersShowsForeignTextAsText(t *testing.T) {
 	for _, r := range lines[1] {
 		assert.Equal(t, string(r), output.Printable(string(r), 1), "%U", r)
 	}
-	assert.Less(t, len(lines[1]), 2*output.MaxName+output.MaxWord+output.MaxSentence+200)
+	assert.Less(t, len(lines[1]), 2*output.MaxName+output.MaxWord+output.MaxError+200)
 	assert.Contains(t, lines[1], "?[2J?v1??admin?31m")
 }
 
