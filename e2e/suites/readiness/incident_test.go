@@ -124,6 +124,9 @@ func (f *fixture) breakSixBundles(t *testing.T) {
 		isRestored := stage.IsTrue(b.Status.Conditions, fleet.ConditionRolledBack) && b.Status.Summary.Ready == 2
 		return isRestored == fault.rollsBack && strings.Contains(fmt.Sprint(b.Status.Conditions), fault.stored)
 	})
+	stage.AwaitObject(t, f.Hub, stage.GitRepos, stage.Workspace, "shop", "counts the rollbacks", func(r *fleet.GitRepo) bool {
+		return strings.Contains(r.Status.Display.Headline, "3 other bundles rolled back")
+	})
 }
 
 func (f *fixture) awaitEachBundle(t *testing.T, what string, done func(fault, *fleet.Bundle) bool) {
