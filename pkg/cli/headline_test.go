@@ -64,10 +64,11 @@ func TestListsNameEachCauseAndPutWhatIsBrokenFirst(t *testing.T) {
 		for _, line := range []string{"bundle list", "status"} {
 			out := commandOutput(t, 0, line)
 			assert.Regexp(t, `"smtp" not found on canary; rollout stopped .*keeps crashing .*Insufficient cpu\) on canary .*app RolloutFailed, rolled back `+
-				`.*cannot pull example.com/app:typo on canary; rolled back to 11111111 .*Job migrate failed`, out)
+				`.*cannot pull example.com/app:typo on canary; rolled back to 11111111\b.*Job migrate failed`, out)
 			assert.NotContains(t, out, "Pod web-1")
 			assert.Contains(t, commandOutput(t, 0, line+" -o json"), "Pod web-1: ErrImagePull")
 		}
+		assert.Regexp(t, `rolled back to 11111111; now [1-9]/[1-9] clusters ready`, commandOutput(t, 0, "status"))
 		assert.Contains(t, commandOutput(t, 0, "gitrepo list"), "rollout stopped; 2 other bundles not ready; 2 other bundles rolled back")
 		render := h.openDashboard()
 		for _, b := range bundles {

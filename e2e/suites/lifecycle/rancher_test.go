@@ -194,7 +194,7 @@ func (f *fixture) readmit(t *testing.T) {
 }
 
 func (f *fixture) prune(t *testing.T) {
-	f.awaitTable(t, "clusters", "2 leftover release(s)", true)
+	f.awaitTable(t, "clusters", "2 leftover releases", true)
 	assert.Contains(t, f.run(t, "prune", "--dry-run"), "apps/sealed sealed true uninstall apps/unsealed unsealed false keep")
 	out, err := f.cli(t, "", "prune")
 	require.Error(t, err)

@@ -9,6 +9,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/internal/status/plural"
 	"github.com/rancher/fleet/pkg/registration"
 	"github.com/rancher/fleet/pkg/safetext"
 )
@@ -76,7 +77,7 @@ func (h health) readyMessage(bundles string, leftovers *fleet.AgentLeftovers) st
 		parts = append(parts, bundles)
 	}
 	if leftovers != nil && leftovers.Count > 0 {
-		parts = append(parts, fmt.Sprintf("%d leftover release(s): see `fleet cluster prune`", leftovers.Count))
+		parts = append(parts, plural.Count(leftovers.Count, "leftover release")+": see `fleet cluster prune`")
 	}
 	return strings.Join(parts, "; ")
 }

@@ -164,7 +164,7 @@ func (h *handler) compare(ctx context.Context, repo *fleet.GitRepo, source sourc
 // explain turns the differences of Bundles into the reasons of their holds.
 func explain(commit string, differences map[string]string) map[string]string {
 	for name, text := range differences {
-		differences[name] = fmt.Sprintf("commit %.12s now builds differently: %s", commit, text)
+		differences[name] = fmt.Sprintf("commit %.8s now builds differently: %s", commit, text)
 	}
 	return differences
 }
@@ -196,7 +196,7 @@ func (h *handler) compareAt(ctx context.Context, source source, commit string, s
 		return reasons
 	}
 	if errors.As(err, new(unverifiedError)) {
-		return holdAll(fmt.Sprintf("commit %.12s is not verified, so the Bundle cannot be compared with it", commit)), built, nil
+		return holdAll(fmt.Sprintf("commit %.8s is not verified, so the Bundle cannot be compared with it", commit)), built, nil
 	}
 	// Only a server that answers can tell that a commit is gone.
 	if errors.Is(err, git.ErrUnavailable) {
@@ -207,9 +207,9 @@ func (h *handler) compareAt(ctx context.Context, source source, commit string, s
 		return nil, built, err
 	}
 	// No new commit can repair an old one, so retrying would block the GitRepo forever.
-	reason := fmt.Sprintf("commit %.12s is gone from the repository, so the Bundle cannot be compared with it", commit)
+	reason := fmt.Sprintf("commit %.8s is gone from the repository, so the Bundle cannot be compared with it", commit)
 	if errors.Is(err, git.ErrAuth) || errors.Is(err, git.ErrTooLarge) {
-		reason = fmt.Sprintf("commit %.12s cannot be downloaded, so the Bundle cannot be compared with it: %v", commit, err)
+		reason = fmt.Sprintf("commit %.8s cannot be downloaded, so the Bundle cannot be compared with it: %v", commit, err)
 	}
 	return holdAll(reason), built, nil
 }

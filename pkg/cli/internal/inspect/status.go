@@ -124,10 +124,12 @@ func printSections(table io.Writer, r overview.Report) {
 	for _, s := range r.Sections() {
 		output.Section(table, "\n"+s.Title+": "+sectionSummary(s)+neverConnected(s), newStatesFirst(s.Problems), problemRows(s.Problems), func(p overview.Item) string {
 			state := p.State
+			message := cmp.Or(p.Verdict.Headline, p.Message)
 			if p.Verdict.Recovered { // a narrow terminal cuts the end of the headline
 				state += ", rolled back"
+				message += "; now " + p.Verdict.ClustersReady()
 			}
-			return p.Workspace + "/" + p.Name + "\t" + state + "\t" + output.OrDash(cmp.Or(p.Verdict.Headline, p.Message))
+			return p.Workspace + "/" + p.Name + "\t" + state + "\t" + output.OrDash(message)
 		})
 	}
 }
