@@ -106,6 +106,9 @@ var pullErrorPrefix = lazyregexp.New(`^(Back-off pulling image "[^"]*": ErrImage
 func withoutBackOff(waiting *corev1.ContainerStateWaiting) *corev1.ContainerStateWaiting {
 	switch waiting.Reason {
 	case reasonPullBackOff:
+		if !pullErrorPrefix.MatchString(waiting.Message) { // it repeats no pull error
+			return waiting
+		}
 		return &corev1.ContainerStateWaiting{Reason: reasonPullError, Message: pullErrorPrefix.ReplaceAllString(waiting.Message, "")}
 	case reasonCrashLoop: // its message has only the current delay and the Pod's name
 		return &corev1.ContainerStateWaiting{Reason: reasonCrashLoop}
@@ -120,7 +123,7 @@ func describeWaiting(pod *corev1.Pod, waiting *corev1.ContainerStateWaiting) str
 		text += ": " + safetext.Printable(waiting.Message, maxKubeletMessage)
 	}
 	switch waiting.Reason {
-	case reasonPullError:
+	case reasonPullError, reasonPullBackOff:
 		text += "; " + pullFix(pod, waiting.Message)
 	case "InvalidImageName":
 		text += "; correct the image's name in the chart's values"
