@@ -55,8 +55,8 @@ func TestSuggestionsForNames(t *testing.T) {
 				"bundlediff --bundle ap":                                                   {1, "app"},
 				"dump -n fleet-default --gitrepo aps -p -":                                 {1, "apps"},
 				"cluster explain bnech":                                                    {1, "lab/bench"},
-				"bundle list -n fleet-defualt":                                             {0, "fleet-default"},
-				"pause -n fleet-defualt":                                                   {1, "fleet-default"},
+				"bundle list -n fleet-dfeault":                                             {0, "fleet-default"},
+				"pause -n fleet-dfeault":                                                   {1, "fleet-default"},
 				"bundle list --context hbu":                                                {1, "hub"},
 				"gitrepo add https://127.0.0.1/new --branch main --cluster egde --dry-run": {0, "edge"},
 			} {
