@@ -81,7 +81,7 @@ func TestInheritedBundlesThatBuildDifferentlyAreHeld(t *testing.T) {
 
 	earlier.awaitCompared()
 	assert.Equal(t, before.Status, earlier.awaitReady(unchanged).Status, "an upgrade with the same result changes nothing")
-	assert.Contains(t, rewritten.awaitHeld("1"), "Bundle app-a: commit 111111111111 is gone")
+	assert.Contains(t, rewritten.awaitHeld("1"), "Bundle app-a: commit 11111111 is gone")
 	assert.Equal(t, map[string]string{"app-a": gone}, rewritten.commits())
 
 	assert.False(t, stage.IsTrue(f.awaitStalled("RemoteUnavailable").Conditions, "BundlesHeld"), "an outage is no reason to hold")
