@@ -2,11 +2,10 @@ package helmdeployer
 
 import (
 	"bytes"
-	"compress/gzip"
 	"container/list"
 	"encoding/json"
 	"hash/maphash"
-	"io"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/rancher/fleet/pkg/helmdeployer/cluster"
 	"github.com/rancher/fleet/pkg/helmdeployer/history"
+	"github.com/rancher/fleet/pkg/helmdeployer/internal/gunzip"
 )
 
 // maxCacheSize limits the compressed size of the cached releases.
@@ -78,11 +78,7 @@ func (c *releaseCache) mayContain(object cluster.ObjectID) (releases []releaseKe
 
 func (c *releaseCache) get(id string) (Release, bool) {
 	entry := c.entry(id)
-	reader, err := gzip.NewReader(bytes.NewReader(entry.objects))
-	if err != nil {
-		return Release{}, false
-	}
-	data, err := io.ReadAll(reader)
+	data, err := gunzip.Bytes(entry.objects, math.MaxInt64)
 	var objects []map[string]any
 	if err != nil || utiljson.Unmarshal(data, &objects) != nil {
 		return Release{}, false

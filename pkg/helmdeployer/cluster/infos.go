@@ -17,10 +17,15 @@ import (
 // served one, and objects whose kind is not served at all are left out.
 func (c *Client) Infos(objects []*unstructured.Unstructured, lenient bool) (kube.ResourceList, error) {
 	clients := map[schema.GroupVersion]resource.RESTClient{}
+	mappings := map[schema.GroupVersionKind]*meta.RESTMapping{} // a lookup searches all API groups
 	var infos kube.ResourceList
 	for _, object := range objects {
 		kind := object.GroupVersionKind()
-		mapping, err := c.mapping(kind)
+		var err error
+		mapping := mappings[kind]
+		if mapping == nil {
+			mapping, err = c.mapping(kind)
+		}
 		if meta.IsNoMatchError(err) && lenient && c.identity.cluster.served.absent(kind) {
 			if mapping, err = c.mapping(kind.GroupKind().WithVersion("")); meta.IsNoMatchError(err) {
 				continue
@@ -33,6 +38,7 @@ func (c *Client) Infos(objects []*unstructured.Unstructured, lenient bool) (kube
 		if err != nil {
 			return nil, fmt.Errorf("%s %q: %w", kind.Kind, object.GetName(), err)
 		}
+		mappings[kind] = mapping
 		if err := c.place(object, mapping); err != nil {
 			return nil, err
 		}

@@ -2,19 +2,19 @@ package history
 
 import (
 	"bytes"
-	"compress/gzip"
 	"context"
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 
 	"golang.org/x/sync/semaphore"
 	"helm.sh/helm/v3/pkg/chart"
 	"helm.sh/helm/v3/pkg/release"
+
+	"github.com/rancher/fleet/pkg/helmdeployer/internal/gunzip"
 )
 
 const (
@@ -167,11 +167,7 @@ func unpack(packed []byte, size int) ([]byte, error) {
 	if !bytes.HasPrefix(packed, gzipMagic) {
 		return packed, nil
 	}
-	reader, err := gzip.NewReader(bytes.NewReader(packed))
-	if err != nil {
-		return nil, fmt.Errorf("unpacking the release Secret: %w", err)
-	}
-	data, err := io.ReadAll(io.LimitReader(reader, int64(size)+1))
+	data, err := gunzip.Bytes(packed, int64(size)+1)
 	if err != nil {
 		return nil, fmt.Errorf("unpacking the release Secret: %w", err)
 	}

@@ -88,13 +88,13 @@ func (f *Finish) finalize(objects []*unstructured.Unstructured, files map[*unstr
 
 // place puts objects into namespaces.
 func (f *Finish) place(objects []*unstructured.Unstructured) error {
-	own := f.ownKinds(objects)
+	scopes := f.ownKinds(objects)
 	var scoped []string
 	for _, object := range objects {
 		if object.GetName() == "" {
 			return fmt.Errorf("a %.60s has no metadata.name: set one; generateName is not supported", object.GetKind())
 		}
-		namespaced, err := f.namespaced(own, object.GroupVersionKind())
+		namespaced, err := f.namespaced(scopes, object.GroupVersionKind())
 		switch {
 		case err != nil:
 			return fmt.Errorf("%s: %w", describe(object), err)
@@ -112,11 +112,16 @@ func (f *Finish) place(objects []*unstructured.Unstructured) error {
 	return &ClusterScopedError{Objects: scoped, Namespace: f.Namespace}
 }
 
-func (f *Finish) namespaced(own map[schema.GroupVersionKind]bool, kind schema.GroupVersionKind) (bool, error) {
-	if namespaced, ok := own[kind]; ok {
+// namespaced adds its result to known, because a lookup searches all API groups of the cluster.
+func (f *Finish) namespaced(known map[schema.GroupVersionKind]bool, kind schema.GroupVersionKind) (bool, error) {
+	if namespaced, ok := known[kind]; ok {
 		return namespaced, nil
 	}
-	return f.Scopes.Namespaced(kind)
+	namespaced, err := f.Scopes.Namespaced(kind)
+	if err == nil {
+		known[kind] = namespaced
+	}
+	return namespaced, err
 }
 
 // ownKinds are those that the bundle defines: its CustomResourceDefinitions may not be on the cluster yet.
