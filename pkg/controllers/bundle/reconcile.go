@@ -101,7 +101,9 @@ func (h *handler) deliver(s *bundleplan.Snapshot) error {
 		h.Bundles.EnqueueAfter(bundle.Namespace, bundle.Name, out.plan.RequeueAfter)
 	}
 	if out.queuedBecause != "" {
-		return errors.Join(h.reportQueued(bundle, len(out.plan.Changes), out.queuedBecause), out.retry)
+		waiting := len(out.plan.Changes)
+		out.plan = bundleplan.Plan{} // a busy hub would otherwise hold the plans of all queued Bundles during their status writes
+		return errors.Join(h.reportQueued(bundle, waiting, out.queuedBecause), out.retry)
 	}
 	h.state.Update(keyOf(bundle), func(state *bundleState) { state.queuedSince = time.Time{} })
 	if request := out.plan.SyncRequest; request != "" {

@@ -3,6 +3,7 @@ package bundleplan
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 
 	corev1 "k8s.io/api/core/v1"
@@ -57,6 +58,14 @@ func (c Change) EnablesKeepResources() bool {
 		return false
 	}
 	return c.Deployment.Spec.Options.KeepResources && !c.Before.Deployment.Spec.Options.KeepResources
+}
+
+// ShareResources gives bd the list of resources that the cluster had before, if they are equal. That list is most of a large
+// release's BundleDeployment, and a round would otherwise hold a planned and a written copy of it for every cluster.
+func (c Change) ShareResources(bd *fleet.BundleDeployment) {
+	if !c.Creates() && slices.Equal(bd.Status.Resources, c.Before.Deployment.Status.Resources) {
+		bd.Status.Resources = c.Before.Deployment.Status.Resources
+	}
 }
 
 // Result is what came of a Change.
@@ -169,6 +178,7 @@ func (p *planner) addChange(c *cluster, change Change) bool {
 		c.writeProblem = "waiting for the hub to verify the agent bundle"
 	case needed:
 		change.Withdraws = c.outcome == goesBack || c.outcome == unreleased
+		change.ShareResources(change.Deployment)
 		p.plan.Changes = append(p.plan.Changes, change)
 	}
 	return needed

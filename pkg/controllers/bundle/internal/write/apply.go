@@ -103,6 +103,7 @@ func (w *Writer) applyOne(c bundleplan.Change, result *bundleplan.Result) error 
 			return err
 		}
 		written.ManagedFields = nil // as in the cache
+		c.ShareResources(written)
 		w.RecentDeployments.Created(written)
 		result.After.Deployment = written
 		if err := w.dropCopies(c.Before.Deployment, written); err != nil {
