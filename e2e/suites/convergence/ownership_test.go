@@ -108,7 +108,7 @@ func TestEditWithoutManagedFields(t *testing.T) {
 func TestAdditionsSurviveWithoutManagedFields(t *testing.T) {
 	const probe = "livenessProbe: {tcpSocket: {port: 80}}"
 	withEntry := func(name string) (workload, config string) {
-		container := "image: app:1, env: [{name: " + name + ", value: a}]"
+		container := "image: app:1, env: [{name: " + name + ", value: a}], resources: {limits: {example.com/" + name + ": 1}}"
 		workload = deployment(container+", "+probe, "initContainers: [{name: init, "+container+"}]")
 		return workload, strings.Replace(configMap, "metadata:", "data: {"+name+": a}, metadata:", 1)
 	}
@@ -121,6 +121,7 @@ func TestAdditionsSurviveWithoutManagedFields(t *testing.T) {
 	}
 	assert.Empty(t, s.deploy(web, configMap))
 	assert.Equal(t, "local", s.field(web, "{..env[*].name}"))
+	assert.JSONEq(t, `{"limits": {"example.com/local": "1"}}`, s.field(web, "{.spec.template.spec.containers[0].resources}"))
 	assert.JSONEq(t, `{"local": "a"}`, s.field(configMap, "{.data}"))
 	assert.Empty(t, s.field(web, "{..livenessProbe}{..initContainers}"), "neither defaults nor additions keep a dropped parent")
 }

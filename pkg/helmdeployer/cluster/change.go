@@ -88,16 +88,28 @@ func (ch change) collectionsInUse(fields *fieldpath.Set) *fieldpath.Set {
 			continue
 		}
 		collection := entry[:len(entry)-1]
-		name := collection[len(collection)-1].FieldName
 		isListItem := entry[len(entry)-1].FieldName == nil
-		isMapKey := name != nil && slices.Contains(stringMaps, *name)
+		isMapKey := endsInField(collection, stringMaps...)
 		isAddition := (isListItem || isMapKey) && !ch.drops(entry)
-		if isAddition && ch.drops(collection) {
-			inUse.Insert(collection)
+		if !isAddition || !ch.drops(collection) {
+			continue
+		}
+		inUse.Insert(collection)
+		// A container's resources only group its limits and requests, and charts omit the whole block.
+		if parent := collection[:len(collection)-1]; endsInField(parent, "resources") {
+			inUse.Insert(parent)
 		}
 	}
 	otherDropped := filter(fields.Difference(inUse), ch.drops)
 	return inUse.RecursiveDifference(otherDropped)
+}
+
+func endsInField(path fieldpath.Path, names ...string) bool {
+	if len(path) == 0 {
+		return false
+	}
+	name := path[len(path)-1].FieldName
+	return name != nil && slices.Contains(names, *name)
 }
 
 func filter(fields *fieldpath.Set, keep func(fieldpath.Path) bool) *fieldpath.Set {
