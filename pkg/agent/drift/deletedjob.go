@@ -83,6 +83,8 @@ func (r *reading) deletedJob(key Key, end workload.JobEnd) Observation {
 		message = "the Job was failing or unable to start, and was deleted with an unknown outcome"
 		found.NotReady = &summary.Summary{State: bdstatus.StateUnknownOutcome, Transitioning: true}
 		found.unreadiness = bdstatus.Unexplained
+		// The Pod's last problem may have been fixed, so lists must not show it as the current one.
+		found.shortCause = "Job " + key.Name + " was deleted with an unknown outcome"
 	}
 	if end.PodMessage != "" {
 		message = shortened(strings.TrimSuffix(end.PodMessage, "."), maxDeletedJobCause) + "; " + message

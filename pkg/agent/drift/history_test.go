@@ -111,6 +111,9 @@ func TestJobThatItsTTLHasRemoved(t *testing.T) {
 					assert.Equal(t, test.state, result.NonReadyStatus[0].Summary.State)
 					assert.Contains(t, bdstatus.UnreadyCause(result.NonReadyStatus), test.cause)
 				}
+				if test.state == bdstatus.StateUnknownOutcome {
+					assert.Equal(t, "Job task was deleted with an unknown outcome", bdstatus.ShortUnreadyCause(result.NonReadyStatus))
+				}
 
 				wanted.Afresh, wanted.Applied = true, objects(t, strings.Replace(taskJob(ttl, ""), "uid: task", "uid: again", 1))
 				assert.True(t, b.statusAfter(0, wanted).Ready, "it has run again while Helm waited")

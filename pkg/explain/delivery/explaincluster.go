@@ -242,6 +242,9 @@ func (l Look) newCluster(cluster *fleet.Cluster, bd *fleet.BundleDeployment) Clu
 func (c *Cluster) addResources(unready []fleet.NonReadyStatus, modified []fleet.ModifiedStatus, mayBeIncomplete bool) {
 	longest := max(len(unready), len(modified))
 	c.Truncated = longest > maxListed || longest == maxListed && mayBeIncomplete
+	if len(unready) > 0 && !slices.ContainsFunc(unready, bdstatus.UsesDeadline) {
+		c.resourceAdvice = nextByResourceState[unready[0].Summary.State]
+	}
 	for _, n := range unready[:min(len(unready), maxListed)] {
 		c.NonReady = append(c.NonReady, bdstatus.DescribeUnready(n))
 	}

@@ -35,6 +35,13 @@ var nextByState = map[string]string{
 	verdict.NeverConnected:                "Connect a targeted cluster. It then gets the bundle.",
 }
 
+// nextByResourceState has the advice for unready resources that need no change to the bundle.
+var nextByResourceState = map[string]string{
+	bdstatus.StateUnknownOutcome: "Check whether it is safe to repeat the Job, and then run it again as its message describes.",
+	bdstatus.StateOutdatedPod:    "Delete the outdated Pod, so that its StatefulSet replaces it.",
+	bdstatus.StateNodeLost:       "Restore or replace the lost node.",
+}
+
 // advisor chooses the next step for a bundle.
 type advisor struct {
 	*Explanation
@@ -94,13 +101,18 @@ func (a advisor) forDeletion() string {
 
 // forProblem is empty unless something is wrong with the version that the most urgent cluster has.
 func (a advisor) forProblem() string {
-	switch reason := a.causes.Problem.Reason; {
+	cluster := a.mostUrgentCluster()
+	reason := a.causes.Problem.Reason
+	isUnready := reason == bdstatus.PodError || reason == bdstatus.Resources
+	switch {
 	case reason == "":
 		return ""
 	case a.causes.Wait.Reason != "" && a.Rollout.RolledBack == "":
 		return "The version that is waiting may fix this. " + a.forWait()
-	case a.isOffline(a.cluster):
+	case cluster.Offline:
 		return checkOffline(a.cluster)
+	case isUnready && cluster.resourceAdvice != "":
+		return cluster.resourceAdvice
 	case reason == bdstatus.MissingDependency:
 		return "Deploy the missing bundle, or correct dependsOn."
 	case reason == bdstatus.Drift, reason == bdstatus.DriftCorrectionFailed:
@@ -160,8 +172,13 @@ func (a advisor) forReady() string {
 	return "No action is needed."
 }
 
-func (a advisor) isOffline(cluster string) bool {
-	return slices.ContainsFunc(a.Clusters, func(c Cluster) bool { return c.Offline && c.Workspace+"/"+c.Name == cluster })
+func (a advisor) mostUrgentCluster() Cluster {
+	for _, c := range a.Clusters {
+		if c.Workspace+"/"+c.Name == a.cluster {
+			return c
+		}
+	}
+	return Cluster{}
 }
 
 func checkOffline(cluster string) string {

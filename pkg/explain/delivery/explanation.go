@@ -131,4 +131,7 @@ type Cluster struct {
 	Silent    bool   `json:"silent,omitempty"`
 	// Running is the last version that was applied successfully. Older agents report only its ID.
 	Running *fleet.RunningVersion `json:"running,omitempty"`
+
+	// resourceAdvice is set if none of the unready resources is evidence against the version.
+	resourceAdvice string
 }
