@@ -126,6 +126,19 @@ func TestAdditionsSurviveWithoutManagedFields(t *testing.T) {
 	assert.Empty(t, s.field(web, "{..livenessProbe}{..initContainers}"), "neither defaults nor additions keep a dropped parent")
 }
 
+func TestFirstLimitSurvivesWithoutManagedFields(t *testing.T) {
+	for name, declared := range map[string]string{"only requests": "{requests: {cpu: 1}}", "empty block": "{}"} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			s.deploy(deployment("image: app:1, resources: "+declared, ""))
+			s.applyAs("operator", deployment("image: app:1, resources: {limits: {memory: 1Gi}}", ""))
+			s.patchAs("restore", web, "{metadata: {managedFields: [{}]}}")
+			assert.Empty(t, s.deploy(web))
+			assert.JSONEq(t, `{"limits": {"memory": "1Gi"}}`, s.field(web, "{.spec.template.spec.containers[0].resources}"))
+		})
+	}
+}
+
 // A bundle that adopts the objects of another one does not have their earlier manifests.
 func TestEditWithoutEarlierManifest(t *testing.T) {
 	s := newSite(t)

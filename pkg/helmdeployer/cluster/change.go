@@ -91,12 +91,14 @@ func (ch change) collectionsInUse(fields *fieldpath.Set) *fieldpath.Set {
 		isListItem := entry[len(entry)-1].FieldName == nil
 		isMapKey := endsInField(collection, stringMaps...)
 		isAddition := (isListItem || isMapKey) && !ch.drops(entry)
-		if !isAddition || !ch.drops(collection) {
+		if !isAddition {
 			continue
 		}
-		inUse.Insert(collection)
+		if ch.drops(collection) {
+			inUse.Insert(collection)
+		}
 		// A container's resources only group its limits and requests, and charts omit the whole block.
-		if parent := collection[:len(collection)-1]; endsInField(parent, "resources") {
+		if parent := collection[:len(collection)-1]; endsInField(parent, "resources") && ch.drops(parent) {
 			inUse.Insert(parent)
 		}
 	}
