@@ -36,6 +36,11 @@ func inNamespaceOf(bundle *fleet.Bundle, object fleet.OverwrittenResource) fleet
 func (w *writer) setOverwrites(have, want *fleet.Bundle) {
 	moved := sets.New(w.leaving...)
 	if have != nil {
+		// A folder that fails must not redeploy the Bundles that have objects of the same name. If it was deleted instead, the
+		// sync that prunes it adds their entries.
+		if w.incomplete && len(moved) > 0 {
+			moved.Delete(successor.PlainObjects(have)...)
+		}
 		moved.Insert(have.Spec.Overwrites...)
 	}
 	if len(moved)+len(w.dropped) == 0 {

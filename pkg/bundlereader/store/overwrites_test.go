@@ -32,3 +32,29 @@ func TestObjectsThatMoveBetweenBundlesAreRecorded(t *testing.T) {
 	assert.Empty(t, elsewhere.Spec.Overwrites)
 	assert.Empty(t, unchanged.Spec.Overwrites)
 }
+
+func TestAnUnreadableBundleDoesNotChangeOthers(t *testing.T) {
+	web := []fleet.OverwrittenResource{{Kind: "Service", Name: "web"}}
+	declared := &fleet.Bundle{}
+	declared.Spec.Resources = []fleet.BundleResource{{Name: "web.yaml", Content: "{apiVersion: v1, kind: Service, metadata: {name: web}}"}}
+	recorded := declared.DeepCopy()
+	recorded.Spec.Overwrites = web
+	for name, tc := range map[string]struct {
+		have       *fleet.Bundle
+		incomplete bool
+		want       []fleet.OverwrittenResource
+	}{
+		"an equal name":       {have: declared, incomplete: true},
+		"a renamed folder":    {incomplete: true, want: web},
+		"a moved object":      {have: &fleet.Bundle{}, incomplete: true, want: web},
+		"an earlier move":     {have: recorded, incomplete: true, want: web},
+		"the other is pruned": {have: declared, want: web},
+	} {
+		t.Run(name, func(t *testing.T) {
+			built := declared.DeepCopy()
+			w := &writer{leaving: web, incomplete: tc.incomplete}
+			w.setOverwrites(tc.have, built)
+			assert.Equal(t, tc.want, built.Spec.Overwrites)
+		})
+	}
+}

@@ -89,6 +89,8 @@ type writer struct {
 	stale    []*fleet.Bundle
 	// leaving are the objects that the stale Bundles deploy.
 	leaving []fleet.OverwrittenResource
+	// incomplete is set if a stale Bundle may only be unreadable.
+	incomplete bool
 	// dropped are the objects that the other Bundles no longer deploy.
 	dropped sets.Set[fleet.OverwrittenResource]
 }
@@ -138,7 +140,7 @@ func (s Store) Sync(ctx context.Context, req Request) (Changes, error) {
 
 func (s Store) observe(req Request) (*writer, error) {
 	registry, err := s.registryFor(req)
-	w := &writer{Store: s, registry: registry, trusted: req.TrustedKeys, existing: map[string]*fleet.Bundle{}}
+	w := &writer{Store: s, registry: registry, trusted: req.TrustedKeys, incomplete: req.Incomplete, existing: map[string]*fleet.Bundle{}}
 	if err != nil || req.RepoName == "" {
 		return w, err
 	}
