@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
@@ -19,6 +20,7 @@ type crashLoop struct {
 	*timeline
 	bundle     *fleet.Bundle
 	deployment *fleet.BundleDeployment
+	cluster    fleet.Cluster
 	backoff    time.Duration
 	sent       []string
 }
@@ -55,7 +57,7 @@ func (c *crashLoop) stay(isReady bool, duration time.Duration) {
 	conditions.SetCondition(&c.bundle.Status.Conditions, fleet.BundleConditionReady, status, "", "", c.now)
 	lookup := problem.Lookup{
 		Deployments: func(*fleet.Bundle) []*fleet.BundleDeployment { return []*fleet.BundleDeployment{c.deployment} },
-		Cluster:     func(types.NamespacedName) *fleet.Cluster { return &fleet.Cluster{} },
+		Cluster:     func(types.NamespacedName) *fleet.Cluster { return &c.cluster },
 	}
 	for end := c.now.Add(duration); c.now.Before(end); {
 		c.objects[ref{kindBundle, "web"}] = bundleObject(c.bundle, lookup.Bundle(c.bundle, c.now))
@@ -95,6 +97,32 @@ func TestANewVersionThatStillCrashesIsNoRecovery(t *testing.T) {
 	c.deploy("c3")
 	c.stay(true, time.Minute)
 	assert.Equal(t, []string{"Workload not ready: Bundle ns/web at c1", "Workload not ready: Bundle ns/web at c2", "Recovered: Bundle ns/web at c3"}, c.sent)
+}
+
+func TestAFixSoonAfterARollbackIsReportedOnlyIfItFails(t *testing.T) {
+	const failure, recovery = "Workload not ready: Bundle ns/web at c2", "Recovered: Bundle ns/web at c2"
+	for name, tc := range map[string]struct {
+		reported []string
+		unready  time.Duration
+		want     []string
+	}{
+		"the fix starts":       {[]string{"RolledBack@c1"}, 20 * time.Second, []string{recovery}},
+		"the fix fails":        {[]string{"RolledBack@c1"}, 20 * time.Minute, []string{failure, recovery}},
+		"nothing was sent yet": {nil, 20 * time.Second, []string{failure, recovery}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCrashLoop()
+			c.cluster.Status.Agent.Capabilities = &[]string{"failureHistory"}
+			c.deployment.Status.ReportedFailure = &fleet.ReportedFailure{Since: metav1.NewTime(c.now), DeploymentID: "c1"}
+			c.set(kindBundle, "web", tc.reported...)
+			require.Len(t, c.pass(15*time.Second), len(tc.reported))
+
+			c.deploy("c2")
+			c.stay(false, tc.unready)
+			c.stay(true, 3*time.Minute)
+			assert.Equal(t, tc.want, c.sent)
+		})
+	}
 }
 
 func TestAFailedDeploymentThatBecomesACrashLoopSendsOneMessage(t *testing.T) {

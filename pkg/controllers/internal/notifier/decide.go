@@ -157,6 +157,12 @@ func (t *tracker) findProblems(objects map[ref]object, heartbeat time.Duration, 
 				t.noteUnready(it, p)
 				continue
 			}
+			// The rollback's message has reported the failure that a starting fix inherits.
+			rollback := item{key, problem.ReasonRolledBack}
+			if _, known := t.reported[rollback]; known && p.Starting {
+				open[rollback] = true
+				continue
+			}
 			to, quiet := topic{kind: key.kind, class: it.class, group: o.group, revision: p.Revision}, settle
 			if sent, found := recent[to]; found {
 				t.reported[it] = record{reason: p.Reason, revision: p.Revision, group: o.group, sent: sent}

@@ -97,6 +97,7 @@ func (l Lookup) inspect(d *Delivery, b *fleet.Bundle, now time.Time) Problem {
 	var example Problem
 	var exampleCluster string
 	failed, tolerated, inherited, outdated := 0, 0, true, true
+	allStarting := true
 	deployments := l.Deployments(b)
 	d.Clusters = make(map[types.NamespacedName]ClusterState, len(deployments))
 	for _, bd := range deployments {
@@ -129,6 +130,7 @@ func (l Lookup) inspect(d *Delivery, b *fleet.Bundle, now time.Time) Problem {
 				p.Revision = source.Commit
 			}
 			failed, inherited, outdated = failed+1, inherited && (p.Inherited || !newest || predates(bd, b)), outdated && !newest
+			allStarting = allStarting && state.Phase == bdstatus.Starting
 			if example.Reason == "" || cmp.Or(cmp.Compare(p.Reason, example.Reason), cmp.Compare(key.Name, exampleCluster)) < 0 {
 				example, exampleCluster = p, key.Name
 			}
@@ -150,6 +152,7 @@ func (l Lookup) inspect(d *Delivery, b *fleet.Bundle, now time.Time) Problem {
 			example.Revision = ""
 		}
 		example.Inherited, d.Outdated = inherited, outdated
+		example.Starting = allStarting
 	}
 	return example
 }

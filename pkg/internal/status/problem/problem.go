@@ -40,6 +40,8 @@ type Problem struct {
 	Revision string
 	// Inherited is set if the evidence may be older than Revision.
 	Inherited bool
+	// Starting is set if each affected cluster has yet to recover from an earlier failure, and its current version has not failed.
+	Starting bool
 	// Transient is set if a retry often solves it.
 	Transient bool
 }
