@@ -183,3 +183,30 @@ func TestFailureOfABundleWithoutCommitsBelongsToOneVersion(t *testing.T) {
 		assert.Equal(t, test.want, words(lookup.Bundle(b, noon).State), name)
 	}
 }
+
+func TestAStartingFixDoesNotHideAFailureOnAnotherCluster(t *testing.T) {
+	const deployed = `{spec: {deploymentID: v2, stagedDeploymentID: v2}, status: {appliedDeploymentID: v2, nonModified: true}}`
+	const unready = `status: {conditions: [{type: Ready, status: "False", lastTransitionTime: "2026-03-01T12:00:00Z"}]}`
+	b := parse[fleet.Bundle](t, unready)
+	cluster := parse[fleet.Cluster](t, `status: {agent: {capabilities: [failureHistory]}}`)
+	starting := parse[fleet.BundleDeployment](t, deployed, unready, `status: {reportedFailure: {since: "2026-03-01T11:59:30Z", deploymentID: v1}}`)
+	failed := parse[fleet.BundleDeployment](t, deployed, `status: {conditions: [{type: Installed, status: "False"}]}`)
+	for name, test := range map[string]struct {
+		deployments []*fleet.BundleDeployment
+		want        bool
+	}{
+		"all are starting":     {[]*fleet.BundleDeployment{starting, starting}, true},
+		"the first has failed": {[]*fleet.BundleDeployment{failed, starting}, false},
+		"the last has failed":  {[]*fleet.BundleDeployment{starting, failed}, false},
+	} {
+		lookup := Lookup{
+			Deployments: func(*fleet.Bundle) []*fleet.BundleDeployment { return test.deployments },
+			Cluster:     func(types.NamespacedName) *fleet.Cluster { return cluster },
+		}
+
+		d := lookup.Bundle(b, noon)
+
+		require.Len(t, d.Problems, 1, name)
+		assert.Equal(t, test.want, d.Problems[0].Starting, name)
+	}
+}
