@@ -150,3 +150,37 @@ func TestACrashLoopDoesNotJoinTheRecoveryOfAnotherBundle(t *testing.T) {
 	}
 	assert.Equal(t, []string{"Recovered: Bundle ns/fixed"}, sent)
 }
+
+func TestARecoveryWaitsForAnotherBundleWhoseFixIsStarting(t *testing.T) {
+	separately := []string{"Recovered: Bundle ns/fast"}
+	for name, tc := range map[string]struct {
+		reported string
+		starting bool
+		group    string
+		unready  time.Duration
+		want     []string
+	}{
+		"after a rollback":       {"RolledBack@c1", true, "repo", 3 * time.Minute, nil},
+		"after a failure":        {"WorkloadNotReady@c1", true, "repo", 3 * time.Minute, nil},
+		"the fix takes too long": {"RolledBack@c1", true, "repo", 6 * time.Minute, separately},
+		"the Bundle has no fix":  {"WorkloadNotReady@c1", false, "repo", time.Minute, separately},
+		"another GitRepo":        {"RolledBack@c1", true, "other", time.Minute, separately},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newTimeline()
+			l.set(kindBundle, "fast", tc.reported)
+			l.set(kindBundle, "slow", tc.reported)
+			require.Len(t, l.pass(time.Minute), 1)
+
+			slow := object{group: tc.group}
+			slow.Problems = []problem.Problem{{Reason: problem.ReasonWorkloadNotReady, Inherited: true, Starting: tc.starting}}
+			l.objects[ref{kindBundle, "slow"}] = slow
+			l.set(kindBundle, "fast")
+			assert.Equal(t, tc.want, l.pass(tc.unready))
+
+			l.set(kindBundle, "slow")
+			assert.Len(t, l.pass(time.Minute), 1)
+			assert.Empty(t, l.stored())
+		})
+	}
+}

@@ -198,8 +198,10 @@ func (t *tracker) findRecoveries(objects map[ref]object, heartbeat time.Duration
 		o, exists := objects[it.ref]
 		to, quiet := topic{kind: it.kind, class: it.class, group: cmp.Or(o.group, r.group), recovery: true}, settle
 		failing := func(p problem.Problem) bool { return p.Reason != problem.ReasonWaitingForApproval }
+		starting := func(p problem.Problem) bool { return p.Starting }
 		switch {
 		case open[it]:
+			progressing[o.group] = progressing[o.group] || slices.ContainsFunc(o.Problems, starting)
 			continue
 		case o.ignored, !exists && it.kind != kindBundle:
 			delete(t.reported, it)
