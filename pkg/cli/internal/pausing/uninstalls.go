@@ -43,7 +43,7 @@ type uninstallFinder struct {
 	bundles   map[hub.Ref]*fleet.Bundle
 	// installed has the clusters of each bundle as WORKSPACE/NAME.
 	installed map[hub.Ref]sets.Set[string]
-	// isTruncated is set if installed comes from a truncated list.
+	// isTruncated is set if installed comes from a list that may be truncated.
 	isTruncated bool
 	// clusters and groups are those of the workspaces that were read.
 	clusters []*fleet.Cluster
@@ -63,7 +63,7 @@ func findUninstalls(ctx context.Context, h *hub.Client, workspace string) (list 
 		err = f.readSources()
 	}
 	if f.isTruncated {
-		incomplete += "; some of those may be missing too, because their source's list of objects is truncated"
+		incomplete += "; some of those may be missing too, because their source's list of objects may be truncated"
 	}
 	if err = cmp.Or(err, f.readClusters()); err != nil {
 		incomplete = unchecked + err.Error()
