@@ -43,7 +43,7 @@ func TestAViewerIsToldThatTheSourcesResourcesAreTruncated(t *testing.T) {
 			out := commandOutput(t, 0, "bundle resources app")
 			assert.Contains(t, out, c.want)
 			if c.isTruncated {
-				assert.Contains(t, out, "has a truncated list of objects")
+				assert.Contains(t, out, "may have a truncated list of objects")
 			} else {
 				assert.NotContains(t, out, "truncated")
 			}

@@ -26,7 +26,7 @@ func resourcesFromStatus(ctx context.Context, h *hub.Client, facts delivery.Fact
 		return nil, "", fmt.Errorf("reading the source of bundle %s: %w", hub.RefOf(bundle), err)
 	}
 	if reported.Truncated {
-		truncation = "the status of the bundle's source has a truncated list of objects, and you have " + forbidden + ", so objects may be missing"
+		truncation = "the status of the bundle's source may have a truncated list of objects, and you have " + forbidden + ", so objects may be missing"
 		if len(reported.Items) == 0 {
 			reported.Items = unhealthyResources(bundle)
 		}
