@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/rancher/wrangler/v3/pkg/genericcondition"
@@ -8,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/internal/status/bdstatus"
 )
 
 func TestExplainReportsWhatEachClusterWaitsFor(t *testing.T) {
@@ -53,6 +55,27 @@ func TestExplainReportsWhatEachClusterWaitsFor(t *testing.T) {
 			assert.Equal(t, test.step, c.Step)
 			assert.Contains(t, c.WaitsFor, test.cause)
 			assert.Equal(t, test.cause == "", c.WaitsFor == "")
+		})
+	}
+}
+
+func TestClusterWaitsForAFixOnlyIfTheVersionFails(t *testing.T) {
+	for state, needsFix := range map[string]bool{
+		"in-progress":                true,
+		bdstatus.StateUnknownOutcome: false,
+		bdstatus.StateOutdatedPod:    false,
+	} {
+		t.Run(state, func(t *testing.T) {
+			unready := fleet.NonReadyStatus{Kind: "Job", Namespace: "apps", Name: "task", PodReason: "ImagePullBackOff"}
+			unready.Summary.State = state
+			unready.Summary.Message = []string{"Pod task-1: ImagePullBackOff"}
+			facts := deployedFacts(t, bundle("a.yaml=1"), cluster("one", prod))
+			facts.Deployments[0].Status.Ready = false
+			facts.Deployments[0].Status.NonReadyStatus = []fleet.NonReadyStatus{unready}
+
+			waitsFor := At(facts).Explain().Clusters[0].WaitsFor
+			assert.Contains(t, waitsFor, "ImagePullBackOff")
+			assert.Equal(t, needsFix, strings.HasPrefix(waitsFor, "a fix for"), waitsFor)
 		})
 	}
 }

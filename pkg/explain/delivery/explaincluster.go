@@ -144,6 +144,8 @@ func (l Look) nextEvent(c Cluster, cluster *fleet.Cluster, bd *fleet.BundleDeplo
 		return state.Cause
 	case c.State == fleet.Modified && bd.Spec.CorrectDrift != nil && bd.Spec.CorrectDrift.Enabled:
 		return "the next drift correction"
+	case state.Reason == bdstatus.PodError && bdstatus.UsesNoDeadline(bd): // the version may need no fix
+		return state.Cause
 	case state.Reason == bdstatus.PodError:
 		return "a fix for " + state.Cause
 	case c.State == fleet.NotReady:
