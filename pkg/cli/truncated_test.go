@@ -31,7 +31,7 @@ func TestAViewerIsToldThatTheSourcesResourcesAreTruncated(t *testing.T) {
 	}{
 		"all objects fit":         {1, 5, "Service object-0", false},
 		"the bundle has none":     {0, 5, "No cluster reports any object", false},
-		"its only one is dropped": {1, 700, "unknown, because the list is truncated", true},
+		"its only one is dropped": {1, 700, "unknown, because the list may be truncated", true},
 		"some are dropped":        {400, 400, "Service object-0", true},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -113,7 +113,7 @@ func printResources(out io.Writer, list resourceList) error {
 	return output.Table(out, func(table io.Writer) {
 		switch {
 		case len(list.Items) == 0 && list.Truncated:
-			_, _ = fmt.Fprintln(table, "The objects of this bundle are unknown, because the list is truncated.")
+			_, _ = fmt.Fprintln(table, "The objects of this bundle are unknown, because the list may be truncated.")
 			return
 		case len(list.Items) == 0:
 			_, _ = fmt.Fprintln(table, "No cluster reports any object of this bundle.")
