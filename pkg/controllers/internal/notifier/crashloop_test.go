@@ -12,6 +12,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/conditions"
+	"github.com/rancher/fleet/pkg/internal/status/bdstatus"
 	"github.com/rancher/fleet/pkg/internal/status/problem"
 )
 
@@ -123,6 +124,24 @@ func TestAFixSoonAfterARollbackIsReportedOnlyIfItFails(t *testing.T) {
 			assert.Equal(t, tc.want, c.sent)
 		})
 	}
+}
+
+func TestAVersionThatFailsAgainAfterAnUndoneRollbackIsReportedAgain(t *testing.T) {
+	const failure, rollback = "Workload not ready: Bundle ns/web at c1", "Rolled back: Bundle ns/web at c1"
+	c := newCrashLoop()
+	c.cluster.Status.Agent.Capabilities = &[]string{"failureHistory"}
+	c.stay(false, 10*time.Minute)
+	// The report lasts, because the undo comes within the recovery time.
+	c.deployment.Status.ReportedFailure = &fleet.ReportedFailure{Since: metav1.NewTime(c.now), DeploymentID: "c1"}
+	conditions.SetCondition(&c.deployment.Status.Conditions, bdstatus.ConditionRecovered, corev1.ConditionFalse, "", "", c.now)
+
+	conditions.SetCondition(&c.bundle.Status.Conditions, fleet.ConditionRolledBack, corev1.ConditionTrue, "", "", c.now)
+	c.stay(true, 20*time.Second)
+	require.Equal(t, []string{failure, rollback}, c.sent)
+
+	conditions.SetCondition(&c.bundle.Status.Conditions, fleet.ConditionRolledBack, corev1.ConditionFalse, "", "", c.now)
+	c.stay(false, 10*time.Minute)
+	assert.Equal(t, []string{failure, rollback, failure}, c.sent)
 }
 
 func TestAFailedDeploymentThatBecomesACrashLoopSendsOneMessage(t *testing.T) {

@@ -98,6 +98,7 @@ func (l Lookup) inspect(d *Delivery, b *fleet.Bundle, now time.Time) Problem {
 	var exampleCluster string
 	failed, tolerated, inherited, outdated := 0, 0, true, true
 	allStarting := true
+	isRolledBack := conditions.IsTrue(b.Status.Conditions, fleet.ConditionRolledBack)
 	deployments := l.Deployments(b)
 	d.Clusters = make(map[types.NamespacedName]ClusterState, len(deployments))
 	for _, bd := range deployments {
@@ -119,7 +120,9 @@ func (l Lookup) inspect(d *Delivery, b *fleet.Bundle, now time.Time) Problem {
 			}
 			continue
 		}
-		d.Unconfirmed = d.Unconfirmed || state.Reported && p.Reason == ""
+		isRecovering := state.Reported && p.Reason == ""
+		// A rollback has replaced the failure, so it is a new one if the version returns and fails again.
+		d.Unconfirmed = d.Unconfirmed || isRecovering && !isRolledBack
 		d.Clusters[key] = Progressing
 		switch {
 		case p.Reason != "":
