@@ -82,7 +82,12 @@ func (w *weakenings) comparePartition(i int, old, next []fleet.Partition) {
 
 // findPartition returns the position of a partition in another version of the list, or -1.
 func findPartition(partitions []fleet.Partition, wanted fleet.Partition) int {
-	if i := slices.IndexFunc(partitions, func(p fleet.Partition) bool { return p.Name != "" && p.Name == wanted.Name }); i >= 0 {
+	hasName := func(p fleet.Partition) bool { return p.Name != "" && p.Name == wanted.Name }
+	// Several partitions can have one name.
+	if i := slices.IndexFunc(partitions, func(p fleet.Partition) bool { return hasName(p) && sameCriteria(p, wanted) }); i >= 0 {
+		return i
+	}
+	if i := slices.IndexFunc(partitions, hasName); i >= 0 {
 		return i
 	}
 	return slices.IndexFunc(partitions, func(p fleet.Partition) bool { return sameCriteria(p, wanted) })

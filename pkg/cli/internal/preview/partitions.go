@@ -21,7 +21,8 @@ func (d *differ) comparePartitions(before, after *bundle) {
 	var successors []int
 	for i, partition := range old {
 		position := findPartition(next, partition)
-		isEditedInPlace := position < 0 && i < len(next) && partition.Name == next[i].Name
+		isEdited := position < 0 || !sameCriteria(partition, next[position])
+		isEditedInPlace := isEdited && i < len(next) && partition.Name == next[i].Name
 		if isEditedInPlace {
 			position = i
 		}

@@ -45,3 +45,20 @@ func TestDiffReportsAMoveToAnotherPartition(t *testing.T) {
 	assert.Contains(t, diff(t, before, files{"a/fleet.yaml": strings.Replace(config, "env: dev", "env: lab", 1)}).Text(), "dev-1, from partition canary to Others")
 	assert.Empty(t, diff(t, before, files{"a/fleet.yaml": strings.Replace(config, "canary", "first", 1)}).Consequences, "a rename moves nothing")
 }
+
+func TestDiffTellsPartitionsWithOneNameApart(t *testing.T) {
+	const config = `rolloutStrategy:
+  partitions:
+  - {name: wave, clusterSelector: {matchLabels: {env: dev}}}
+  - {name: wave, clusterSelector: {matchLabels: {env: prod}}}
+`
+	before := files{".hub.yaml": threeClusters, "a/fleet.yaml": config, "a/cm.yaml": configMap("a", "1")}
+	withNewCluster := files{".hub.yaml": gitRepo("") + cluster("dev-1", "dev") + cluster("prod-1", "prod") + cluster("prod-2", "prod") + cluster("prod-3", "prod")}
+	assert.Empty(t, diff(t, before, withNewCluster).Consequences)
+
+	sameClusters := strings.Replace(config, "matchLabels: {env: prod}", "matchExpressions: [{key: env, operator: In, values: [prod]}]", 1)
+	assert.Empty(t, diff(t, before, files{"a/fleet.yaml": sameClusters}).Consequences)
+
+	relabeled := files{".hub.yaml": strings.Replace(threeClusters, "env: dev", "env: prod", 1)}
+	assert.Contains(t, diff(t, before, relabeled).Text(), "dev-1, from partition wave to wave")
+}
