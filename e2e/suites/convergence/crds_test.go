@@ -176,6 +176,20 @@ func TestUpgradeCRDs(t *testing.T) {
 	}
 }
 
+func TestUpgradeCRDsKeepsASitesPrinterColumn(t *testing.T) {
+	s := newSite(t)
+	s.options.UpgradeCRDs = true
+	version := crdVersion("v1", withNote)
+	s.crd = widgetCRD("", version)
+	s.deploy(configMap)
+	withColumn := strings.Replace(version, "{", "{additionalPrinterColumns: [{name: Size, type: integer, jsonPath: .spec.size}], ", 1)
+	s.applyAs("site", widgetCRD("", withColumn))
+
+	assert.Contains(t, strings.Join(s.deploy(configMap), "\n"), "the additionalPrinterColumns of v1")
+	assert.Zero(t, s.patches["customresourcedefinitions"])
+	assert.Contains(t, s.field(s.crd, "{.spec.versions[0].additionalPrinterColumns[0].name}"), "Size")
+}
+
 func TestMisspelledCRDKeywordIsRejected(t *testing.T) {
 	s := newSite(t)
 	s.options.UpgradeCRDs = true

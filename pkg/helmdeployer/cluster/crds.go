@@ -52,7 +52,7 @@ func (c *Client) ApplyCRDs(objects []*unstructured.Unstructured, upgrade bool) (
 		case upgrade:
 			kept, err := c.upgradeCRD(info)
 			if len(kept) > 0 {
-				warn("CRD %s keeps %.300s, which the chart's crds directory lacks, because stored values would be erased: "+
+				warn("CRD %s keeps %.300s, which the chart's crds directory lacks, because stored values or clients may depend on that: "+
 					"if none is needed, apply the CRD manually", info.Name, strings.Join(kept, ", "))
 			}
 			return failed("applying", info, err)
@@ -72,7 +72,7 @@ func (c *Client) ApplyCRDs(objects []*unstructured.Unstructured, upgrade bool) (
 	return warnings, nil
 }
 
-// upgradeCRD updates a CRD that has no earlier manifest to compare with. It returns the fields that stay in its schema although
+// upgradeCRD updates a CRD that has no earlier manifest to compare with. It returns the fields that stay in it although
 // the chart lacks them.
 func (c *Client) upgradeCRD(info *resource.Info) (kept []string, err error) {
 	err = retry.RetryOnConflict(conflictBackoff, func() error {
@@ -90,7 +90,7 @@ func (c *Client) upgradeCRD(info *resource.Info) (kept []string, err error) {
 		if isMalformedCRD(ch.desired) {
 			return c.applyExisting(info, ch) // the API server names the field
 		}
-		kept = keepStoredFields(ch)
+		kept = keepOmittedFields(ch)
 		if unchanged, err := isUnchangedCRD(ch); unchanged || err != nil {
 			return err
 		}
@@ -110,12 +110,12 @@ func isMalformedCRD(crd *unstructured.Unstructured) bool {
 	return decoder.Decode(&apiextensionsv1.CustomResourceDefinitionSpec{}) != nil
 }
 
-// keepStoredFields adds the fields to the desired CRD whose values a rollback would erase, and returns their paths.
-func keepStoredFields(ch change) []string {
+// keepOmittedFields adds the fields to the desired CRD that stored values or clients may depend on, and returns their paths.
+func keepOmittedFields(ch change) []string {
 	desired, live := comparableSpecs(ch.desired, ch.live)
 	versions, _ := desired["versions"].([]any)
 	liveVersions, _ := live["versions"].([]any)
-	kept := crdschema.KeepStoredFields(versions, liveVersions)
+	kept := crdschema.KeepOmittedFields(versions, liveVersions)
 	if spec, ok := ch.desired.Object["spec"].(map[string]any); ok && len(kept) > 0 {
 		spec["versions"] = versions
 		ch.desired.SetResourceVersion(ch.live.GetResourceVersion()) // the copied schemas must still be current

@@ -1,17 +1,22 @@
-// Package crdschema keeps an older CRD from erasing stored values. The API server prunes every field that a schema lacks.
+// Package crdschema keeps an older CRD from erasing stored values and a site's additions. The API server prunes every field that
+// a schema lacks.
 package crdschema
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 )
 
 // keywords decide, besides properties, which fields are stored.
 var keywords = []string{"x-kubernetes-preserve-unknown-fields", "x-kubernetes-embedded-resource", "additionalProperties"}
 
-// KeepStoredFields copies the fields that only the live versions of a CRD have into the declared ones, and returns their paths.
+// clientSettings are the parts of a version that a site may have added for its clients, such as an autoscaler.
+var clientSettings = []string{"additionalPrinterColumns", "selectableFields", "subresources"}
+
+// KeepOmittedFields copies the fields that only the live versions of a CRD have into the declared ones, and returns their paths.
 // It does nothing if the declared versions also add or change something. Both lists must have the API server's defaults.
-func KeepStoredFields(declared, live []any) (kept []string) {
+func KeepOmittedFields(declared, live []any) (kept []string) {
 	if !onlyRemoves(declared, live) {
 		return nil
 	}
@@ -19,10 +24,22 @@ func KeepStoredFields(declared, live []any) (kept []string) {
 		for _, liveVersion := range live {
 			if name := child(version, "name"); name == child(liveVersion, "name") {
 				kept = append(kept, keep(fmt.Sprint(name), schemaOf(version), schemaOf(liveVersion))...)
+				kept = append(kept, keepClientSettings(version, liveVersion)...)
 			}
 		}
 	}
 	slices.Sort(kept)
+	return kept
+}
+
+func keepClientSettings(declared, live any) (kept []string) {
+	version, _ := declared.(map[string]any)
+	for _, setting := range clientSettings {
+		if value := child(live, setting); !reflect.DeepEqual(version[setting], value) {
+			version[setting] = value
+			kept = append(kept, fmt.Sprintf("the %s of %s", setting, version["name"]))
+		}
+	}
 	return kept
 }
 

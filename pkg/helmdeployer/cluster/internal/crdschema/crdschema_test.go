@@ -10,7 +10,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-func TestKeepStoredFields(t *testing.T) {
+func TestKeepOmittedFields(t *testing.T) {
 	const a, ab = "properties: {a: {}}", "properties: {a: {}, b: {maxLength: 1}}"
 	// want defaults to live.
 	for name, test := range map[string]struct{ live, declared, want, kept string }{
@@ -32,7 +32,30 @@ func TestKeepStoredFields(t *testing.T) {
 				return list
 			}
 			declared := versions(test.declared)
-			assert.Equal(t, test.kept, strings.Join(KeepStoredFields(declared, versions(test.live)), " "))
+			assert.Equal(t, test.kept, strings.Join(KeepOmittedFields(declared, versions(test.live)), " "))
+			assert.Equal(t, versions(cmp.Or(test.want, test.live)), declared)
+		})
+	}
+}
+
+func TestKeepOmittedFieldsKeepsClientSettings(t *testing.T) {
+	const size, sizeAndAge = "additionalPrinterColumns: [{name: Size}]", "additionalPrinterColumns: [{name: Size}, {name: Age}]"
+	// want defaults to live.
+	for name, test := range map[string]struct{ live, declared, want, kept string }{
+		"unchanged":        {live: size, declared: size},
+		"only column":      {live: size, kept: "the additionalPrinterColumns of v1"},
+		"further column":   {live: sizeAndAge, declared: size, kept: "the additionalPrinterColumns of v1"},
+		"new column":       {live: size, declared: sizeAndAge, want: sizeAndAge},
+		"scale":            {live: "subresources: {status: {}, scale: {}}", declared: "subresources: {status: {}}", kept: "the subresources of v1"},
+		"selectable field": {live: "selectableFields: [{jsonPath: .spec.size}]", kept: "the selectableFields of v1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			versions := func(settings string) (list []any) {
+				require.NoError(t, yaml.Unmarshal([]byte("[{name: v1, "+settings+"}]"), &list))
+				return list
+			}
+			declared := versions(test.declared)
+			assert.Equal(t, test.kept, strings.Join(KeepOmittedFields(declared, versions(test.live)), " "))
 			assert.Equal(t, versions(cmp.Or(test.want, test.live)), declared)
 		})
 	}
