@@ -73,7 +73,7 @@ func (op *operation) planRepair(ctx context.Context, o AddOptions) (joinPlan, er
 	}
 	if len(p.siteSettings) > 0 {
 		for _, field := range overruled {
-			op.Logf("Warning: Cluster %s sets %s, which overrides the value that the site gave its agent.", op.key(), field)
+			op.warnAboutOverruledSiteValue(field)
 		}
 	}
 	p.reinstall = repairRelease

@@ -14,17 +14,17 @@ import (
 )
 
 // keepSiteValues keeps what the site has changed with Helm before its agent could register, unless a flag sets it, or the new
-// values change it too.
-func (i *installer) keepSiteValues(flags map[string]any) {
+// values change it too. It reports whether it kept anything.
+func (i *installer) keepSiteValues(flags map[string]any) bool {
 	previous, next := recordIn(i.installed), recordIn(i.values)
 	key := textValue(i.values, registration.KeyClusterNamespace) + "/" + textValue(i.values, clusterNameValue)
 	isRegistered := i.agent.cluster != "" || i.agent.managed
 	if previous.IsEmpty() || isRegistered || !valuesAreFor(i.installed, key) {
-		return
+		return false
 	}
 	deployment, _ := releasedObjects(i.release)
 	if deployment == nil {
-		return
+		return false
 	}
 	installed := chartDigests(deployment, i.installed)
 	var kept []string
@@ -39,6 +39,26 @@ func (i *installer) keepSiteValues(flags map[string]any) {
 		}
 	}
 	logKept(i.logf, kept)
+	return len(kept) > 0
+}
+
+// warnAboutOverruledSiteValues names the Cluster's fields that replace a kept value once the agent has registered.
+func (op *operation) warnAboutOverruledSiteValues(plan joinPlan, withSiteValues map[string]any) {
+	planned, plannedErr := renderAgent(plan.settings)
+	withSite, siteErr := renderAgent(agentSettings{site: withSiteValues})
+	if plannedErr != nil || siteErr != nil { // the preflight checks and Helm explain invalid values
+		return
+	}
+	overruledFlags := planned.conflicts(op.cluster)
+	for _, field := range withSite.conflicts(op.cluster) {
+		if !slices.Contains(overruledFlags, field) {
+			op.warnAboutOverruledSiteValue(field)
+		}
+	}
+}
+
+func (op *operation) warnAboutOverruledSiteValue(field string) {
+	op.Logf("Warning: Cluster %s sets %s, which overrides the value that the site gave its agent.", op.key(), field)
 }
 
 func logKept(logf userclient.Logf, settings []string) {

@@ -334,3 +334,28 @@ func TestTheBundleDoesNotDeleteALimitThatTheSiteAddsAfterTheJoin(t *testing.T) {
 	assert.NotContains(t, deletable, agentoptions.Resources)
 	assert.Contains(t, deletable, agentoptions.EnvVar("HTTPS_PROXY"))
 }
+
+func TestARepeatedJoinWarnsIfTheClusterOverridesASitesValue(t *testing.T) {
+	for siteValue, isOverridden := range map[string]bool{
+		"fleetAgent.tolerations[0].key=site":     true,
+		"fleetAgent.resources.limits.memory=1Gi": false,
+	} {
+		t.Run(siteValue, func(t *testing.T) {
+			j := newJoining(t)
+			spec := siteSpec()
+			spec.ClientID = "id"
+			j.declare(spec)
+			require.NoError(t, j.add(""))
+			j.helmUpgrade(set(t, siteValue).AgentValues)
+
+			require.NoError(t, j.add(""))
+
+			assert.Contains(t, j.log, "The agent keeps these settings")
+			if isOverridden {
+				assert.Contains(t, j.log, "Warning: Cluster ws/shop sets spec.agentTolerations, which overrides")
+			} else {
+				assert.NotContains(t, j.log, "Warning")
+			}
+		})
+	}
+}

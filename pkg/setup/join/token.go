@@ -162,7 +162,9 @@ func (op *operation) prepareInstall(ctx context.Context, plan joinPlan, i *insta
 		return nil, err
 	}
 	if plan.reinstall == keepAgent {
-		i.keepSiteValues(plan.options.AgentValues)
+		if kept := i.keepSiteValues(plan.options.AgentValues); kept && op.cluster != nil {
+			op.warnAboutOverruledSiteValues(plan, i.values)
+		}
 	}
 	if err := op.preflightToken(ctx, plan, i.values); err != nil {
 		return nil, err
