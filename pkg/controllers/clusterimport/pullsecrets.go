@@ -10,6 +10,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -75,6 +76,11 @@ func (h *handler) copyPullSecrets(ctx context.Context, downstream *clientfactory
 		stored, err := kube.Optional(downstream.Clients.CoreV1().Secrets(in.options.Namespace).Get(ctx, source.Name, metav1.GetOptions{}))
 		if err != nil {
 			return fmt.Errorf("secret %s/%s: %w", in.options.Namespace, source.Name, err)
+		}
+		// The local agent can use the source itself.
+		isCurrent := stored != nil && stored.Type == source.Type && equality.Semantic.DeepEqual(stored.Data, source.Data)
+		if isCurrent {
+			continue
 		}
 		if stored != nil && pullsecret.TakenOver(stored) != "" {
 			logrus.WithFields(logrus.Fields{"cluster": keyOf(in.cluster), "secret": source.Name}).
