@@ -126,22 +126,39 @@ func TestAFixSoonAfterARollbackIsReportedOnlyIfItFails(t *testing.T) {
 	}
 }
 
-func TestAVersionThatFailsAgainAfterAnUndoneRollbackIsReportedAgain(t *testing.T) {
-	const failure, rollback = "Workload not ready: Bundle ns/web at c1", "Rolled back: Bundle ns/web at c1"
+const failureOfC1, rollbackOfC1 = "Workload not ready: Bundle ns/web at c1", "Rolled back: Bundle ns/web at c1"
+
+// rolledBackCrashLoop returns a workload that is ready on c0 after c1 has failed, and has yet to recover.
+func rolledBackCrashLoop(t *testing.T) *crashLoop {
 	c := newCrashLoop()
 	c.cluster.Status.Agent.Capabilities = &[]string{"failureHistory"}
 	c.stay(false, 10*time.Minute)
-	// The report lasts, because the undo comes within the recovery time.
 	c.deployment.Status.ReportedFailure = &fleet.ReportedFailure{Since: metav1.NewTime(c.now), DeploymentID: "c1"}
 	conditions.SetCondition(&c.deployment.Status.Conditions, bdstatus.ConditionRecovered, corev1.ConditionFalse, "", "", c.now)
 
 	conditions.SetCondition(&c.bundle.Status.Conditions, fleet.ConditionRolledBack, corev1.ConditionTrue, "", "", c.now)
+	c.deploy("c0")
+	c.bundle.Labels[fleet.CommitLabel] = "c1"
 	c.stay(true, 20*time.Second)
-	require.Equal(t, []string{failure, rollback}, c.sent)
+	require.Equal(t, []string{failureOfC1, rollbackOfC1}, c.sent)
+	c.sent = nil
+	return c
+}
 
+func TestAVersionThatFailsAgainAfterAnUndoneRollbackIsReportedAgain(t *testing.T) {
+	c := rolledBackCrashLoop(t)
 	conditions.SetCondition(&c.bundle.Status.Conditions, fleet.ConditionRolledBack, corev1.ConditionFalse, "", "", c.now)
+	c.deploy("c1")
 	c.stay(false, 10*time.Minute)
-	assert.Equal(t, []string{failure, rollback, failure}, c.sent)
+	assert.Equal(t, []string{failureOfC1}, c.sent)
+}
+
+func TestACrashLoopOfTheRestoredVersionSendsOneMessage(t *testing.T) {
+	c := rolledBackCrashLoop(t)
+	c.stay(false, 10*time.Minute)
+	c.deployment.Status.ReportedFailure.DeploymentID = "c0"
+	c.crash(20 * time.Second)
+	assert.Len(t, c.sent, 1)
 }
 
 func TestAFailedDeploymentThatBecomesACrashLoopSendsOneMessage(t *testing.T) {

@@ -98,7 +98,6 @@ func (l Lookup) inspect(d *Delivery, b *fleet.Bundle, now time.Time) Problem {
 	var exampleCluster string
 	failed, tolerated, inherited, outdated := 0, 0, true, true
 	allStarting := true
-	isRolledBack := conditions.IsTrue(b.Status.Conditions, fleet.ConditionRolledBack)
 	deployments := l.Deployments(b)
 	d.Clusters = make(map[types.NamespacedName]ClusterState, len(deployments))
 	for _, bd := range deployments {
@@ -121,8 +120,7 @@ func (l Lookup) inspect(d *Delivery, b *fleet.Bundle, now time.Time) Problem {
 			continue
 		}
 		isRecovering := state.Reported && p.Reason == ""
-		// A rollback has replaced the failure, so it is a new one if the version returns and fails again.
-		d.Unconfirmed = d.Unconfirmed || isRecovering && !isRolledBack
+		d.Unconfirmed = d.Unconfirmed || isRecovering && !isFailureRolledBack(bd, b)
 		d.Clusters[key] = Progressing
 		switch {
 		case p.Reason != "":
@@ -158,6 +156,14 @@ func (l Lookup) inspect(d *Delivery, b *fleet.Bundle, now time.Time) Problem {
 		example.Starting = allStarting
 	}
 	return example
+}
+
+// isFailureRolledBack reports whether a rollback has replaced the version whose failure is recorded. If that version returns and
+// fails again, it is a new failure.
+func isFailureRolledBack(bd *fleet.BundleDeployment, b *fleet.Bundle) bool {
+	recorded := bd.Status.ReportedFailure
+	isReplaced := recorded != nil && recorded.DeploymentID != bd.Spec.DeploymentID
+	return isReplaced && conditions.IsTrue(b.Status.Conditions, fleet.ConditionRolledBack)
 }
 
 // hasNewest reports whether a cluster was given the Bundle's newest version. In a partition that the rollout has not reached,
