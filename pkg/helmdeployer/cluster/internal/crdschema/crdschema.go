@@ -4,15 +4,12 @@ package crdschema
 
 import (
 	"fmt"
-	"reflect"
+	"maps"
 	"slices"
 )
 
 // keywords decide, besides properties, which fields are stored.
 var keywords = []string{"x-kubernetes-preserve-unknown-fields", "x-kubernetes-embedded-resource", "additionalProperties"}
-
-// clientSettings are the parts of a version that a site may have added for its clients, such as an autoscaler.
-var clientSettings = []string{"additionalPrinterColumns", "selectableFields", "subresources"}
 
 // KeepOmittedFields copies the fields that only the live versions of a CRD have into the declared ones, and returns their paths.
 // It does nothing if the declared versions also add or change something. Both lists must have the API server's defaults.
@@ -32,15 +29,37 @@ func KeepOmittedFields(declared, live []any) (kept []string) {
 	return kept
 }
 
+// keepClientSettings keeps what a site may have added to a version for its clients, such as an autoscaler. The status subresource
+// is not kept, because it makes the API server ignore the status that an older operator writes.
 func keepClientSettings(declared, live any) (kept []string) {
 	version, _ := declared.(map[string]any)
-	for _, setting := range clientSettings {
-		if value := child(live, setting); !reflect.DeepEqual(version[setting], value) {
-			version[setting] = value
-			kept = append(kept, fmt.Sprintf("the %s of %s", setting, version["name"]))
+	for _, list := range []string{"additionalPrinterColumns", "selectableFields"} {
+		items, _ := version[list].([]any)
+		if liveItems, _ := child(live, list).([]any); len(liveItems) > len(items) {
+			version[list] = withOmittedItems(items, liveItems)
+			kept = append(kept, fmt.Sprintf("the %s of %s", list, version["name"]))
 		}
 	}
+	subresources, _ := version["subresources"].(map[string]any)
+	if scale := child(child(live, "subresources"), "scale"); scale != nil && subresources["scale"] == nil {
+		withScale := map[string]any{"scale": scale}
+		maps.Copy(withScale, subresources)
+		version["subresources"] = withScale
+		kept = append(kept, fmt.Sprintf("the scale subresource of %s", version["name"]))
+	}
 	return kept
+}
+
+// withOmittedItems returns the live items, with the declared ones in place of those that they match.
+func withOmittedItems(declared, live []any) []any {
+	merged := slices.Clone(live)
+	for i, item := range live {
+		if len(declared) > 0 && onlyRemoves(declared[0], item) {
+			merged[i] = declared[0]
+			declared = declared[1:]
+		}
+	}
+	return merged
 }
 
 func child(node any, name string) any {

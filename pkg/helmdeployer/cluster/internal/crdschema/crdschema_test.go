@@ -42,11 +42,18 @@ func TestKeepOmittedFieldsKeepsClientSettings(t *testing.T) {
 	const size, sizeAndAge = "additionalPrinterColumns: [{name: Size}]", "additionalPrinterColumns: [{name: Size}, {name: Age}]"
 	// want defaults to live.
 	for name, test := range map[string]struct{ live, declared, want, kept string }{
-		"unchanged":        {live: size, declared: size},
-		"only column":      {live: size, kept: "the additionalPrinterColumns of v1"},
-		"further column":   {live: sizeAndAge, declared: size, kept: "the additionalPrinterColumns of v1"},
-		"new column":       {live: size, declared: sizeAndAge, want: sizeAndAge},
-		"scale":            {live: "subresources: {status: {}, scale: {}}", declared: "subresources: {status: {}}", kept: "the subresources of v1"},
+		"unchanged":      {live: size, declared: size},
+		"only column":    {live: size, kept: "the additionalPrinterColumns of v1"},
+		"further column": {live: sizeAndAge, declared: size, kept: "the additionalPrinterColumns of v1"},
+		"new column":     {live: size, declared: sizeAndAge, want: sizeAndAge},
+		"scale":          {live: "subresources: {status: {}, scale: {}}", declared: "subresources: {status: {}}", kept: "the scale subresource of v1"},
+		"only scale":     {live: "subresources: {scale: {}}", kept: "the scale subresource of v1"},
+		"status":         {live: "subresources: {status: {}}", want: "name: v1"},
+		"shown column":   {live: "additionalPrinterColumns: [{name: Size, priority: 1}]", declared: size, want: size},
+		"shown and further column": {
+			live: "additionalPrinterColumns: [{name: Size, priority: 1}, {name: Age}]", declared: size,
+			want: sizeAndAge, kept: "the additionalPrinterColumns of v1",
+		},
 		"selectable field": {live: "selectableFields: [{jsonPath: .spec.size}]", kept: "the selectableFields of v1"},
 	} {
 		t.Run(name, func(t *testing.T) {
