@@ -55,7 +55,7 @@ func (w *weakenings) compareLimit(name, subject string, old, next *intstr.IntOrS
 func (w *weakenings) comparePartition(i int, old, next []fleet.Partition) {
 	gate, name := old[i], partitionName(old, i)
 	var now fleet.Partition
-	position := findPartition(next, gate)
+	position := findPartition(next, gate, i)
 	if position >= 0 {
 		now = next[position]
 	}
@@ -70,7 +70,7 @@ func (w *weakenings) comparePartition(i int, old, next []fleet.Partition) {
 	}
 	w.add(!sameCriteria(gate, now), "partition %s selects other clusters, so some may no longer pass its gate", name)
 	for j, earlier := range next[:position] {
-		was := findPartition(old, earlier)
+		was := findPartition(old, earlier, j)
 		isUnchanged := was >= 0 && was < i && sameCriteria(old[was], earlier)
 		// A cluster belongs to the first partition that selects it.
 		takesClusters := lint.Covers(selectedBy(earlier), selectedBy(now)) || lint.Covers(selectedBy(now), selectedBy(earlier))
@@ -80,12 +80,15 @@ func (w *weakenings) comparePartition(i int, old, next []fleet.Partition) {
 	}
 }
 
-// findPartition returns the position of a partition in another version of the list, or -1.
-func findPartition(partitions []fleet.Partition, wanted fleet.Partition) int {
+// findPartition returns the position of a partition in another version of the list, or -1. Several partitions can have one name,
+// so their criteria decide, and then the position in the partition's own list.
+func findPartition(partitions []fleet.Partition, wanted fleet.Partition, position int) int {
 	hasName := func(p fleet.Partition) bool { return p.Name != "" && p.Name == wanted.Name }
-	// Several partitions can have one name.
 	if i := slices.IndexFunc(partitions, func(p fleet.Partition) bool { return hasName(p) && sameCriteria(p, wanted) }); i >= 0 {
 		return i
+	}
+	if position < len(partitions) && hasName(partitions[position]) {
+		return position
 	}
 	if i := slices.IndexFunc(partitions, hasName); i >= 0 {
 		return i

@@ -20,9 +20,8 @@ func (d *differ) comparePartitions(before, after *bundle) {
 	// successors has the new position of each partition, which may have been renamed or reordered.
 	var successors []int
 	for i, partition := range old {
-		position := findPartition(next, partition)
-		isEdited := position < 0 || !sameCriteria(partition, next[position])
-		isEditedInPlace := isEdited && i < len(next) && partition.Name == next[i].Name
+		position := findPartition(next, partition, i)
+		isEditedInPlace := position < 0 && i < len(next) && partition.Name == next[i].Name
 		if isEditedInPlace {
 			position = i
 		}

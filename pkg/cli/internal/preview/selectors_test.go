@@ -59,6 +59,10 @@ func TestDiffTellsPartitionsWithOneNameApart(t *testing.T) {
 	sameClusters := strings.Replace(config, "matchLabels: {env: prod}", "matchExpressions: [{key: env, operator: In, values: [prod]}]", 1)
 	assert.Empty(t, diff(t, before, files{"a/fleet.yaml": sameClusters}).Consequences)
 
+	gated := merged(before, files{"a/fleet.yaml": strings.ReplaceAll(config, "{name: wave, ", "{name: wave, soak: 1h, ")})
+	onlyFirstGated := strings.Replace(sameClusters, "{name: wave, ", "{name: wave, soak: 1h, ", 1)
+	assert.Contains(t, diff(t, gated, files{"a/fleet.yaml": onlyFirstGated}).Text(), "partition wave no longer has a soak")
+
 	relabeled := files{".hub.yaml": strings.Replace(threeClusters, "env: dev", "env: prod", 1)}
 	assert.Contains(t, diff(t, before, relabeled).Text(), "dev-1, from partition wave to wave")
 }
