@@ -176,18 +176,54 @@ func TestUpgradeCRDs(t *testing.T) {
 	}
 }
 
-func TestUpgradeCRDsKeepsASitesPrinterColumn(t *testing.T) {
-	s := newSite(t)
-	s.options.UpgradeCRDs = true
-	version := crdVersion("v1", withNote)
-	s.crd = widgetCRD("", version)
-	s.deploy(configMap)
-	withColumn := strings.Replace(version, "{", "{additionalPrinterColumns: [{name: Size, type: integer, jsonPath: .spec.size}], ", 1)
-	s.applyAs("site", widgetCRD("", withColumn))
+func TestUpgradeCRDsWithClientSettings(t *testing.T) {
+	const (
+		size  = "{name: Size, type: integer, jsonPath: .spec.size}"
+		color = "{name: Color, type: string, jsonPath: .spec.color}"
+		scale = "specReplicasPath: .spec.size, statusReplicasPath: .status.size"
+	)
+	// An empty warning means that the chart's settings are applied.
+	for name, test := range map[string]struct{ live, chart, warning, path, want string }{
+		"a site's column": {
+			live:    "additionalPrinterColumns: [" + size + "], ",
+			warning: "the additionalPrinterColumns of v1",
+			path:    "additionalPrinterColumns[*].name",
+			want:    "Size",
+		},
+		"a column that the chart drops": {
+			live:  "additionalPrinterColumns: [" + size + ", " + color + "], ",
+			chart: "additionalPrinterColumns: [" + size + "], ",
+			path:  "additionalPrinterColumns[*].name",
+			want:  "Size",
+		},
+		"a site's selector for an autoscaler": {
+			live:    "subresources: {scale: {" + scale + ", labelSelectorPath: .status.selector}}, ",
+			chart:   "subresources: {scale: {" + scale + "}}, ",
+			warning: "the scale settings of v1",
+			path:    "subresources.scale.labelSelectorPath",
+			want:    ".status.selector",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			crdWith := func(settings string) string {
+				return widgetCRD("", strings.Replace(crdVersion("v1", withNote), "{", "{"+settings, 1))
+			}
+			s := newSite(t)
+			s.options.UpgradeCRDs = true
+			s.crd = crdWith(test.chart)
+			s.deploy(configMap)
+			s.applyAs("site", crdWith(test.live))
 
-	assert.Contains(t, strings.Join(s.deploy(configMap), "\n"), "the additionalPrinterColumns of v1")
-	assert.Zero(t, s.patches["customresourcedefinitions"])
-	assert.Contains(t, s.field(s.crd, "{.spec.versions[0].additionalPrinterColumns[0].name}"), "Size")
+			warnings := strings.Join(s.deploy(configMap), "\n")
+			if test.warning == "" {
+				assert.Empty(t, warnings)
+			} else {
+				assert.Contains(t, warnings, test.warning)
+				assert.Zero(t, s.patches["customresourcedefinitions"])
+			}
+			assert.Equal(t, test.want, s.field(s.crd, "{.spec.versions[0]."+test.path+"}"))
+		})
+	}
 }
 
 func TestMisspelledCRDKeywordIsRejected(t *testing.T) {

@@ -5,6 +5,7 @@ package crdschema
 import (
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 )
 
@@ -29,37 +30,26 @@ func KeepOmittedFields(declared, live []any) (kept []string) {
 	return kept
 }
 
-// keepClientSettings keeps what a site may have added to a version for its clients, such as an autoscaler. The status subresource
-// is not kept, because it makes the API server ignore the status that an older operator writes.
+// keepClientSettings keeps what a site may have added to a version for its clients, such as an autoscaler. A list that the chart
+// declares replaces the live one, so that a chart can drop an item. The status subresource is not kept, because it makes the
+// API server ignore the status that an older operator writes.
 func keepClientSettings(declared, live any) (kept []string) {
 	version, _ := declared.(map[string]any)
 	for _, list := range []string{"additionalPrinterColumns", "selectableFields"} {
-		items, _ := version[list].([]any)
-		if liveItems, _ := child(live, list).([]any); len(liveItems) > len(items) {
-			version[list] = withOmittedItems(items, liveItems)
+		if liveItems := child(live, list); liveItems != nil && version[list] == nil {
+			version[list] = liveItems
 			kept = append(kept, fmt.Sprintf("the %s of %s", list, version["name"]))
 		}
 	}
 	subresources, _ := version["subresources"].(map[string]any)
-	if scale := child(child(live, "subresources"), "scale"); scale != nil && subresources["scale"] == nil {
-		withScale := map[string]any{"scale": scale}
+	if scale := child(child(live, "subresources"), "scale"); !reflect.DeepEqual(scale, subresources["scale"]) {
+		withScale := map[string]any{}
 		maps.Copy(withScale, subresources)
+		withScale["scale"] = scale
 		version["subresources"] = withScale
-		kept = append(kept, fmt.Sprintf("the scale subresource of %s", version["name"]))
+		kept = append(kept, fmt.Sprintf("the scale settings of %s", version["name"]))
 	}
 	return kept
-}
-
-// withOmittedItems returns the live items, with the declared ones in place of those that they match.
-func withOmittedItems(declared, live []any) []any {
-	merged := slices.Clone(live)
-	for i, item := range live {
-		if len(declared) > 0 && onlyRemoves(declared[0], item) {
-			merged[i] = declared[0]
-			declared = declared[1:]
-		}
-	}
-	return merged
 }
 
 func child(node any, name string) any {

@@ -44,15 +44,17 @@ func TestKeepOmittedFieldsKeepsClientSettings(t *testing.T) {
 	for name, test := range map[string]struct{ live, declared, want, kept string }{
 		"unchanged":      {live: size, declared: size},
 		"only column":    {live: size, kept: "the additionalPrinterColumns of v1"},
-		"further column": {live: sizeAndAge, declared: size, kept: "the additionalPrinterColumns of v1"},
+		"dropped column": {live: sizeAndAge, declared: size, want: size},
 		"new column":     {live: size, declared: sizeAndAge, want: sizeAndAge},
-		"scale":          {live: "subresources: {status: {}, scale: {}}", declared: "subresources: {status: {}}", kept: "the scale subresource of v1"},
-		"only scale":     {live: "subresources: {scale: {}}", kept: "the scale subresource of v1"},
+		"scale":          {live: "subresources: {status: {}, scale: {}}", declared: "subresources: {status: {}}", kept: "the scale settings of v1"},
+		"only scale":     {live: "subresources: {scale: {}}", kept: "the scale settings of v1"},
 		"status":         {live: "subresources: {status: {}}", want: "name: v1"},
 		"shown column":   {live: "additionalPrinterColumns: [{name: Size, priority: 1}]", declared: size, want: size},
-		"shown and further column": {
-			live: "additionalPrinterColumns: [{name: Size, priority: 1}, {name: Age}]", declared: size,
-			want: sizeAndAge, kept: "the additionalPrinterColumns of v1",
+		"same scale":     {live: "subresources: {scale: {specReplicasPath: .spec.size}}", declared: "subresources: {scale: {specReplicasPath: .spec.size}}"},
+		"selector of a scale": {
+			live:     "subresources: {scale: {specReplicasPath: .spec.size, labelSelectorPath: .status.selector}}",
+			declared: "subresources: {scale: {specReplicasPath: .spec.size}}",
+			kept:     "the scale settings of v1",
 		},
 		"selectable field": {live: "selectableFields: [{jsonPath: .spec.size}]", kept: "the selectableFields of v1"},
 	} {
