@@ -55,7 +55,7 @@ func (w *weakenings) compareLimit(name, subject string, old, next *intstr.IntOrS
 func (w *weakenings) comparePartition(i int, old, next []fleet.Partition) {
 	gate, name := old[i], partitionName(old, i)
 	var now fleet.Partition
-	position := findPartition(next, gate, i)
+	position := findPartition(next, old, i)
 	if position >= 0 {
 		now = next[position]
 	}
@@ -70,7 +70,7 @@ func (w *weakenings) comparePartition(i int, old, next []fleet.Partition) {
 	}
 	w.add(!sameCriteria(gate, now), "partition %s selects other clusters, so some may no longer pass its gate", name)
 	for j, earlier := range next[:position] {
-		was := findPartition(old, earlier, j)
+		was := findPartition(old, next, j)
 		isUnchanged := was >= 0 && was < i && sameCriteria(old[was], earlier)
 		// A cluster belongs to the first partition that selects it.
 		takesClusters := lint.Covers(selectedBy(earlier), selectedBy(now)) || lint.Covers(selectedBy(now), selectedBy(earlier))
@@ -80,17 +80,21 @@ func (w *weakenings) comparePartition(i int, old, next []fleet.Partition) {
 	}
 }
 
-// findPartition returns the position of a partition in another version of the list, or -1. Several partitions can have one name,
-// so their criteria decide, and then the position in the partition's own list.
-func findPartition(partitions []fleet.Partition, wanted fleet.Partition, position int) int {
+// findPartition returns the position of own[position] in another version of the list, or -1. Several partitions can have one name,
+// so their criteria decide, and then their positions.
+func findPartition(partitions, own []fleet.Partition, position int) int {
+	wanted := own[position]
 	hasName := func(p fleet.Partition) bool { return p.Name != "" && p.Name == wanted.Name }
 	if i := slices.IndexFunc(partitions, func(p fleet.Partition) bool { return hasName(p) && sameCriteria(p, wanted) }); i >= 0 {
 		return i
 	}
-	if position < len(partitions) && hasName(partitions[position]) {
+	isEdited := func(p fleet.Partition) bool {
+		return hasName(p) && !slices.ContainsFunc(own, func(other fleet.Partition) bool { return hasName(other) && sameCriteria(other, p) })
+	}
+	if position < len(partitions) && isEdited(partitions[position]) {
 		return position
 	}
-	if i := slices.IndexFunc(partitions, hasName); i >= 0 {
+	if i := slices.IndexFunc(partitions, isEdited); i >= 0 {
 		return i
 	}
 	return slices.IndexFunc(partitions, func(p fleet.Partition) bool { return sameCriteria(p, wanted) })

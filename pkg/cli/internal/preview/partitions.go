@@ -20,7 +20,7 @@ func (d *differ) comparePartitions(before, after *bundle) {
 	// successors has the new position of each partition, which may have been renamed or reordered.
 	var successors []int
 	for i, partition := range old {
-		position := findPartition(next, partition, i)
+		position := findPartition(next, old, i)
 		isEditedInPlace := position < 0 && i < len(next) && partition.Name == next[i].Name
 		if isEditedInPlace {
 			position = i

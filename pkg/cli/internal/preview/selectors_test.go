@@ -66,3 +66,17 @@ func TestDiffTellsPartitionsWithOneNameApart(t *testing.T) {
 	relabeled := files{".hub.yaml": strings.Replace(threeClusters, "env: dev", "env: prod", 1)}
 	assert.Contains(t, diff(t, before, relabeled).Text(), "dev-1, from partition wave to wave")
 }
+
+func TestDiffDoesNotTakeAnUnchangedPartitionForAnEditedOne(t *testing.T) {
+	const (
+		header = "rolloutStrategy:\n  partitions:\n"
+		canary = "  - {name: canary, clusterName: dev-1}\n"
+		first  = "  - {name: wave, clusterName: prod-1, soak: 1h}\n"
+		edited = "  - {name: wave, clusterSelector: {matchLabels: {env: dev}}}\n"
+		second = "  - {name: wave, clusterName: prod-2, soak: 1h}\n"
+	)
+	before := files{".hub.yaml": threeClusters, "a/fleet.yaml": header + canary + first + second, "a/cm.yaml": configMap("a", "1")}
+	for name, partitions := range map[string]string{"edited": edited + second, "removed": canary + second} {
+		assert.Contains(t, diff(t, before, files{"a/fleet.yaml": header + partitions}).Text(), "partition wave no longer has a soak", name)
+	}
+}
