@@ -2,8 +2,12 @@ package clusterimport
 
 import (
 	"net/http"
+	"slices"
+	"strings"
 	"testing"
 
+	"github.com/sirupsen/logrus"
+	logtest "github.com/sirupsen/logrus/hooks/test"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
@@ -59,6 +63,47 @@ func TestAPullSecretThatChangesIsCopiedAndTheAgentStays(t *testing.T) {
 
 	h.work1(t)
 	assert.Empty(t, h.writes())
+}
+
+func TestAnAdoptedPullSecretIsReportedOnlyIfItDiffers(t *testing.T) {
+	const renewed = `{"auths":{"registry.example.com":{}}}`
+	for name, test := range map[string]struct {
+		content    string
+		isReported bool
+	}{
+		"current":   {content: renewed},
+		"different": {content: `{"auths":{}}`, isReported: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h, d := pulling(t)
+			adopted := pullSecret(test.content)
+			adopted.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"}
+			adopted.Annotations = map[string]string{"meta.helm.sh/release-name": "credentials"}
+			d.Put(adopted)
+			before := copied(d)
+			log := captureLog(t)
+
+			h.secrets.Add(pullSecret(renewed))
+			h.work1(t)
+			isReported := slices.ContainsFunc(log.AllEntries(), func(entry *logrus.Entry) bool {
+				return strings.Contains(entry.Message, "pull Secret is not updated")
+			})
+			assert.Equal(t, test.isReported, isReported)
+			assert.Equal(t, before, copied(d))
+		})
+	}
+}
+
+// captureLog records the messages up to the info level until the test ends.
+func captureLog(t *testing.T) *logtest.Hook {
+	t.Helper()
+	level := logrus.GetLevel()
+	logrus.SetLevel(logrus.InfoLevel)
+	t.Cleanup(func() {
+		logrus.SetLevel(level)
+		logrus.StandardLogger().ReplaceHooks(logrus.LevelHooks{})
+	})
+	return logtest.NewGlobal()
 }
 
 func TestAPullSecretThatCannotBeCopiedIsTriedAgain(t *testing.T) {
