@@ -67,16 +67,22 @@ func (s *TLS) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.harm(recorder, r, request, injection)
 }
 
-// forward reads the whole body first. An HTTP/2 client stops sending it after an early rejection, and ReverseProxy would then
-// wait for the rest, and never finish the response.
 func (s *TLS) forward(w http.ResponseWriter, r *http.Request) {
-	body, err := io.ReadAll(r.Body)
-	if err != nil {
-		panic(http.ErrAbortHandler)
-	}
-	buffered := r.WithContext(r.Context())
-	buffered.Body = io.NopCloser(bytes.NewReader(body))
-	s.upstream.Load().proxy.ServeHTTP(w, buffered)
+	ReadBodyFirst(s.upstream.Load().proxy).ServeHTTP(w, r)
+}
+
+// ReadBodyFirst reads a request's whole body before a proxy gets it. An HTTP/2 client stops sending the body after an early
+// rejection, and ReverseProxy would then wait for the rest, and never finish the response.
+func ReadBodyFirst(proxy http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			panic(http.ErrAbortHandler)
+		}
+		buffered := r.WithContext(r.Context())
+		buffered.Body = io.NopCloser(bytes.NewReader(body))
+		proxy.ServeHTTP(w, buffered)
+	})
 }
 
 // harm does to one request what its rule says.

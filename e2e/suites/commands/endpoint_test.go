@@ -22,6 +22,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/rancher/fleet/e2e/lab"
+	"github.com/rancher/fleet/e2e/shim"
 	"github.com/rancher/fleet/e2e/stage"
 )
 
@@ -37,7 +38,7 @@ func startProxy(t *testing.T, cluster *stage.Cluster, http2 bool, wrap func(*htt
 	proxy.FlushInterval, proxy.ErrorLog = -1, log.New(io.Discard, "", 0)
 	proxy.Transport, err = rest.TransportFor(rest.AnonymousClientConfig(cluster.Config))
 	require.NoError(t, err)
-	server := httptest.NewUnstartedServer(wrap(proxy))
+	server := httptest.NewUnstartedServer(shim.ReadBodyFirst(wrap(proxy)))
 	server.EnableHTTP2 = http2
 	server.StartTLS()
 	t.Cleanup(func() {
