@@ -45,6 +45,7 @@ func registerBundle(ctx context.Context, d *dependencies) (worker, error) {
 		Definition: kube.DefinitionOf(d.Dynamic, names.BundleDefinition), GroupDefinition: kube.DefinitionOf(d.Dynamic, names.GroupDefinition),
 		MappingDefinition: kube.DefinitionOf(d.Dynamic, names.MappingDefinition), Shard: d.Shard, Removals: d.removals, Checkpoint: d.checkpoint,
 		Config: d.configSource, Events: d.events, Clock: d.Clock, Agents: d.agents, Workers: d.workersOf("Bundle"), Connectivity: monitor.At,
+		HasOutdatedCaches: d.HasOutdatedCaches,
 	})
 	return nil, nil
 }

@@ -86,6 +86,8 @@ type Deps struct {
 	Workers int
 	// Connectivity reports outages of the API server.
 	Connectivity func(time.Time) process.Connectivity
+	// HasOutdatedCaches reports whether a cache has yet to catch up after a failed watch.
+	HasOutdatedCaches func() bool
 }
 
 func (d Deps) clients() hub.Clients {
@@ -95,6 +97,7 @@ func (d Deps) clients() hub.Clients {
 		Notifiers: d.Notifiers, Sources: d.Sources, Definition: d.Definition, GroupDefinition: d.GroupDefinition, MappingDefinition: d.MappingDefinition,
 		Agents: d.Agents, Clock: d.Clock, Revisions: d.Revisions, Policies: d.Policies, GitRepos: d.GitRepos, Schedules: d.Schedules,
 		Config: d.Config, Events: d.Events, Shard: d.Shard, Removals: d.Removals, Requests: d.Requests, Checkpoint: d.Checkpoint,
+		HasOutdatedCaches: d.HasOutdatedCaches,
 	}
 }
 

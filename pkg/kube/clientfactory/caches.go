@@ -47,6 +47,7 @@ type cached struct {
 	gvr        schema.GroupVersionResource
 	namespaced bool
 	informer   toolscache.SharedIndexInformer
+	freshness  *freshness
 	started    *sync.Once
 }
 

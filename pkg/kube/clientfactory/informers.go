@@ -50,7 +50,7 @@ func (c *caches) ForResourceKind(gvr schema.GroupVersionResource, kind string, n
 	informer := toolscache.NewSharedIndexInformer(
 		&toolscache.ListWatch{ListWithContextFunc: source.list, WatchFuncWithContext: source.watch}, object, resyncPeriod, indexers)
 	source.trim = reuseCached(informer.GetStore(), c.trim)
-	c.known[gvk] = cached{gvk: gvk, gvr: gvr, namespaced: namespaced, informer: informer, started: &sync.Once{}}
+	c.known[gvk] = cached{gvk: gvk, gvr: gvr, namespaced: namespaced, informer: informer, freshness: &source.freshness, started: &sync.Once{}}
 	return informer, informer.SetTransform(observeWrites(c.restoreGuard, gvr.GroupResource(), informer.GetStore(), source.trim))
 }
 

@@ -23,6 +23,7 @@ type source struct {
 	namespace     string
 	selectObjects cache.TweakListOptionsFunc
 	trim          toolscache.TransformFunc
+	freshness     freshness
 }
 
 // list reads the current objects in pages, and trims each page before it reads the next. An informer lists if a streaming list
@@ -57,7 +58,8 @@ func (s *source) list(ctx context.Context, _ metav1.ListOptions) (runtime.Object
 }
 
 func (s *source) watch(ctx context.Context, options metav1.ListOptions) (watch.Interface, error) {
-	return s.client.Watch(ctx, s.namespace, s.selected(options))
+	w, err := s.client.Watch(ctx, s.namespace, s.selected(options))
+	return s.freshness.observe(options, w, err)
 }
 
 func (s *source) selected(options metav1.ListOptions) metav1.ListOptions {

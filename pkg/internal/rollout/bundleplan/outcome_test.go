@@ -30,6 +30,8 @@ type oneCluster struct {
 	restore   restorepause.State
 	memory    Memory
 	hasSource bool
+
+	hasOutdatedCaches bool
 }
 
 var planTime = time.Unix(1000, 0)
@@ -108,6 +110,7 @@ func (f *oneCluster) next() Plan {
 	s := &Snapshot{
 		History: f.history, Candidate: f.version(2), Earlier: map[int64]*Version{1: f.version(1), 2: f.version(2), 3: {Refused: assert.AnError}},
 		Places: map[types.NamespacedName]*Place{KeyOf(f.cluster): f.place}, Restore: f.restore, HasSource: f.hasSource,
+		HasOutdatedCaches: f.hasOutdatedCaches,
 	}
 	if to := f.history.Rollback.To; to > 0 {
 		s.Candidate = f.version(to)
@@ -262,6 +265,49 @@ func TestReviewEndsOnlyAfterASyncThatFollowsTheResume(t *testing.T) {
 	f.history.Bundle.Annotations[resync.HandledAnnotation] = plan.SyncRequest
 	f.next()
 	assert.False(t, f.restore.Reviews(f.place.Deployment))
+}
+
+func TestReviewEndsOnlyWhenTheCachesAreCurrent(t *testing.T) {
+	causes := map[string]func(*oneCluster){
+		"the agent holds the release": func(f *oneCluster) { f.holds(2) },
+		"the hub was paused and resumed": func(f *oneCluster) {
+			f.isTold(2)
+			f.runs(2)
+			f.pauses()
+			f.resumes()
+		},
+	}
+	for name, startReview := range causes {
+		t.Run(name, func(t *testing.T) {
+			f := newOneCluster(t)
+			startReview(f)
+			f.hasOutdatedCaches = true
+
+			plan := f.next()
+
+			assert.True(t, f.restore.Reviews(f.place.Deployment))
+			assert.Contains(t, plan.Report(0).ready.message, cacheWait)
+			assert.Equal(t, cacheRecheck, plan.RequeueAfter)
+
+			f.hasOutdatedCaches = false
+			plan = f.next()
+
+			assert.False(t, f.restore.Reviews(f.place.Deployment))
+			assert.NotContains(t, plan.Report(0).ready.message, cacheWait)
+		})
+	}
+}
+
+func TestOutdatedCachesDoNotDelayAReleaseThatIsNotUnderReview(t *testing.T) {
+	f := newOneCluster(t)
+	f.isTold(1)
+	f.runs(1)
+	f.hasOutdatedCaches = true
+
+	plan := f.next()
+
+	assert.Equal(t, f.id(2), f.place.Deployment.Spec.DeploymentID)
+	assert.NotContains(t, plan.Report(0).ready.message, cacheWait)
 }
 
 func TestReadyMessageHasTheReasonOfAHoldOnce(t *testing.T) {

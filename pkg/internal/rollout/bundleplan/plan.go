@@ -92,6 +92,8 @@ type planner struct {
 	groupWait     string
 	// hasReviews is set if a release is under review after a restore, and waitsForSync if a sync is missing for that.
 	hasReviews, waitsForSync bool
+	// waitsForCaches is set if a review cannot end because a cache is outdated.
+	waitsForCaches bool
 }
 
 // cluster is a target of the candidate, and what is decided for it.

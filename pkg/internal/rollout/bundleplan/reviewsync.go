@@ -1,12 +1,20 @@
 package bundleplan
 
 import (
+	"time"
+
 	"github.com/rancher/fleet/pkg/internal/rollout/resync"
 	"github.com/rancher/fleet/pkg/target"
 )
 
 // syncWait describes a review that waits for the Bundle's source.
 const syncWait = "the review after the restore is waiting for a sync of the bundle's source"
+
+// cacheWait describes a review that waits for the controller's caches, and cacheRecheck is how often they are checked.
+const (
+	cacheWait    = "the review after the restore is waiting for the controller to read the hub's objects again"
+	cacheRecheck = 5 * time.Second
+)
 
 // syncRequest is the sync that the reviews of a Bundle wait for. Without it, a review could end on the backup's commit, and the
 // next sync would deploy a commit that nobody has confirmed.
@@ -45,6 +53,15 @@ func (p *planner) awaitSync(differs bool) {
 	}
 	if p.History.Bundle.Annotations[resync.RequestedAnnotation] != p.memory.sync.value {
 		p.plan.SyncRequest = p.memory.sync.value
+	}
+}
+
+// awaitCaches notes that a review cannot end yet. After an etcd restore, an outdated cache still has the lost edits, so the hub seems
+// to want what the cluster runs. The restored objects would then arrive as edits, and be deployed without a confirmation.
+func (p *planner) awaitCaches() {
+	if p.HasOutdatedCaches && !p.Restore.Paused {
+		p.waitsForCaches = true
+		p.requeueIn(cacheRecheck) // a list that changes nothing causes no event
 	}
 }
 

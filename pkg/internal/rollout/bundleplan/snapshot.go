@@ -41,6 +41,8 @@ type Snapshot struct {
 	// answer a request for a sync.
 	Restore   restorepause.State
 	HasSource bool
+	// HasOutdatedCaches is set if an object may have been read from a cache that has yet to catch up after a failed watch.
+	HasOutdatedCaches bool
 	// Unverified is set for an agent's bundle that the hub is not known to have written. Nothing may be changed for it.
 	Unverified bool
 	Settings

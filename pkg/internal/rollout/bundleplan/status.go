@@ -158,6 +158,9 @@ func (p *planner) withNotes(r readiness) readiness {
 	if p.waitsForSync && !p.Restore.Paused && p.removals.postponed == "" {
 		r.message = joinMessages(r.message, syncWait)
 	}
+	if p.waitsForCaches {
+		r.message = joinMessages(r.message, cacheWait)
+	}
 	r.message = joinMessages(r.message, p.forcedSyncWait())
 	r.message = p.withNewAPIs(p.withOffline(r.message))
 	return r

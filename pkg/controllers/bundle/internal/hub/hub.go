@@ -59,6 +59,8 @@ type Clients struct {
 	Shard      shard.Shard
 	Removals   *removal.Store
 	Checkpoint *checkpoint.Store
+
+	HasOutdatedCaches func() bool
 }
 
 // CRDReader reads the metadata of a CRD from the API server. It returns nil if there is none.
@@ -96,6 +98,9 @@ func New(clients Clients) *Hub {
 	}
 	if h.Config == nil {
 		h.Config = config.NewSource("")
+	}
+	if h.HasOutdatedCaches == nil {
+		h.HasOutdatedCaches = func() bool { return false }
 	}
 	if h.Events == nil {
 		h.Events = &record.FakeRecorder{} // discards Events

@@ -48,6 +48,7 @@ func (o *Observer) ForgetDeployment(uid types.UID) { o.configMapsRead.Delete(uid
 // Snapshot returns nil if the cache of this shard is incomplete; a watch event follows then. A bundleplan.Error means that the
 // Bundle cannot be deployed.
 func (o *Observer) Snapshot(bundle *fleet.Bundle) (*bundleplan.Snapshot, error) {
+	hasOutdatedCaches := o.HasOutdatedCaches() // first, because a cache may catch up after it was read
 	unverified, err := o.verifyAgentBundle(bundle)
 	if err != nil {
 		return nil, err
@@ -62,7 +63,7 @@ func (o *Observer) Snapshot(bundle *fleet.Bundle) (*bundleplan.Snapshot, error) 
 	}
 	config := o.Config.Get()
 	s := &bundleplan.Snapshot{
-		History: history, Candidate: candidate, Unverified: unverified,
+		History: history, Candidate: candidate, Unverified: unverified, HasOutdatedCaches: hasOutdatedCaches,
 		Earlier: map[int64]*bundleplan.Version{}, Places: map[types.NamespacedName]*bundleplan.Place{},
 		Settings: bundleplan.Settings{
 			MaxRemoved: config.MaxRemoved, HeartbeatInterval: config.AgentHeartbeatInterval.Duration, HistoryLimit: config.RevisionHistoryLimit,
