@@ -17,6 +17,9 @@ import (
 	"github.com/rancher/fleet/pkg/names"
 )
 
+// listDelay gives the controller time to decide from its outdated caches.
+const listDelay = 25 * time.Second
+
 // A controller outlives a short outage of its API server, and then lists each kind again after its own backoff. Until then, its
 // cache has the edits that the restore has lost.
 func TestEtcdRestoreUnderARunningControllerHoldsTheRelease(t *testing.T) {
@@ -57,7 +60,7 @@ func TestEtcdRestoreUnderARunningControllerHoldsTheRelease(t *testing.T) {
 		stage.AwaitObject(t, f.Hub, stage.BundleDeployments, clusterNamespace, name, "is held by the agent",
 			func(bd *fleet.BundleDeployment) bool { return bd.Status.LostDecision != "" })
 	}
-	time.Sleep(agentDelay) // the controller has time to decide from the outdated caches
+	time.Sleep(listDelay)
 	require.NotEmpty(t, lateLists.Hits())
 	lateLists.Remove()
 

@@ -110,6 +110,40 @@ func TestNothingIsDeletedWithoutItsRemoval(t *testing.T) {
 	assert.NotNil(t, w.deployment("a"))
 }
 
+func TestOutdatedCacheRecordsOnlyTheRemovalOfAnExistingDeployment(t *testing.T) {
+	causes := map[string]func(*world){
+		"the cluster loses its label": func(w *world) { w.relabel("a", map[string]string{"env": "dev"}); w.mustLook() },
+		"the Bundle disappears":       func(w *world) { w.bundles.Remove(workspace, app); w.bury() },
+	}
+	start := func(t *testing.T) *world {
+		w := newWorld(t)
+		w.addCluster("a", prod)
+		w.bundles.Add(newBundle())
+		w.mustLook()
+		w.h.HasOutdatedCaches = func() bool { return true }
+		w.deployments.Lag = true
+		return w
+	}
+	for name, remove := range causes {
+		t.Run(name+" in an etcd restore", func(t *testing.T) {
+			w := start(t)
+			w.deployments.Remove(placeOf("a"), app)
+
+			remove(w)
+
+			assert.Zero(t, w.removalIn(placeOf("a")))
+		})
+		t.Run(name+" after a restart of the API server", func(t *testing.T) {
+			w := start(t)
+
+			remove(w)
+
+			assert.Nil(t, w.deployment("a"))
+			assert.Equal(t, handoff.Dropped, w.removalIn(placeOf("a")).Cause)
+		})
+	}
+}
+
 func TestDeletedTenantNamespaceOrphansReleases(t *testing.T) {
 	namespace := names.ClusterNamespace("other", "far")
 	for want, capabilities := range map[handoff.Cause]*[]string{handoff.Orphaned: {capability.Removals}, "": nil} {

@@ -48,7 +48,7 @@ func (o *Observer) ForgetDeployment(uid types.UID) { o.configMapsRead.Delete(uid
 // Snapshot returns nil if the cache of this shard is incomplete; a watch event follows then. A bundleplan.Error means that the
 // Bundle cannot be deployed.
 func (o *Observer) Snapshot(bundle *fleet.Bundle) (*bundleplan.Snapshot, error) {
-	hasOutdatedCaches := o.HasOutdatedCaches() // first, because a cache may catch up after it was read
+	hasOutdatedCaches := o.HasOutdatedCaches() // a cache may catch up after it was read below
 	unverified, err := o.verifyAgentBundle(bundle)
 	if err != nil {
 		return nil, err

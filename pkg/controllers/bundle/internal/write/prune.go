@@ -64,6 +64,17 @@ func (w *Writer) remove(s *bundleplan.Snapshot, now *current, r target.Removal) 
 // deleteDeployment records the cause for the agent, and deletes the BundleDeployment with this UID. It reports whether that
 // still existed.
 func (w *Writer) deleteDeployment(bd *fleet.BundleDeployment, cause handoff.Cause, restore restorepause.State) (existed bool, err error) {
+	// An etcd restore may have lost the cached object. A removal that continued its decisions would uninstall the release.
+	if w.HasOutdatedCaches() {
+		live, err := kube.Optional(w.Deployments.Get(bd.Namespace, bd.Name, metav1.GetOptions{}))
+		if err != nil {
+			return false, fmt.Errorf("reading BundleDeployment %s/%s before its deletion: %w", bd.Namespace, bd.Name, err)
+		}
+		if live == nil || live.UID != bd.UID {
+			return false, nil // the cache's next list requeues the Bundle
+		}
+		bd = live
+	}
 	if err := w.Removals.RecordDecision(bd, cause, restore.Reviews(bd), w.Clock.Now()); err != nil {
 		return false, err
 	}
