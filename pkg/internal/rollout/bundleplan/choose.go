@@ -229,7 +229,7 @@ func (p *planner) choiceAfterRestore(c *cluster) choice {
 	case p.Restore.Reviews(bd):
 		next = p.choiceUnderReview(c)
 		p.awaitSync(next.outcome == held)
-		p.awaitCaches()
+		p.awaitCaches(reviewOf(bd))
 	default:
 		if c.runsStagedCandidate() {
 			next = keepRelease(p.Candidate, c.candidate)

@@ -267,35 +267,36 @@ func TestReviewEndsOnlyAfterASyncThatFollowsTheResume(t *testing.T) {
 	assert.False(t, f.restore.Reviews(f.place.Deployment))
 }
 
-func TestReviewEndsOnlyWhenTheCachesAreCurrent(t *testing.T) {
-	causes := map[string]func(*oneCluster){
-		"the agent holds the release": func(f *oneCluster) { f.holds(2) },
-		"the hub was paused and resumed": func(f *oneCluster) {
-			f.isTold(2)
-			f.runs(2)
-			f.pauses()
-			f.resumes()
-		},
-	}
-	for name, startReview := range causes {
-		t.Run(name, func(t *testing.T) {
-			f := newOneCluster(t)
-			startReview(f)
-			f.hasOutdatedCaches = true
+func TestReviewOfALostDecisionEndsOnlyWhenTheCachesAreCurrent(t *testing.T) {
+	f := newOneCluster(t)
+	f.holds(2)
+	f.hasOutdatedCaches = true
 
-			plan := f.next()
+	plan := f.next()
 
-			assert.True(t, f.restore.Reviews(f.place.Deployment))
-			assert.Contains(t, plan.Report(0).ready.message, cacheWait)
-			assert.Equal(t, cacheRecheck, plan.RequeueAfter)
+	assert.True(t, f.restore.Reviews(f.place.Deployment))
+	assert.Contains(t, plan.Report(0).ready.message, cacheWait)
+	assert.Equal(t, cacheRecheck, plan.RequeueAfter)
 
-			f.hasOutdatedCaches = false
-			plan = f.next()
+	f.hasOutdatedCaches = false
+	plan = f.next()
 
-			assert.False(t, f.restore.Reviews(f.place.Deployment))
-			assert.NotContains(t, plan.Report(0).ready.message, cacheWait)
-		})
-	}
+	assert.False(t, f.restore.Reviews(f.place.Deployment))
+	assert.NotContains(t, plan.Report(0).ready.message, cacheWait)
+}
+
+func TestOutdatedCachesDoNotDelayTheReviewOfAnUnchangedRelease(t *testing.T) {
+	f := newOneCluster(t)
+	f.isTold(2)
+	f.runs(2)
+	f.pauses()
+	f.resumes()
+	f.hasOutdatedCaches = true
+
+	plan := f.next()
+
+	assert.False(t, f.restore.Reviews(f.place.Deployment))
+	assert.NotContains(t, plan.Report(0).ready.message, cacheWait)
 }
 
 func TestOutdatedCachesDoNotDelayAReleaseThatIsNotUnderReview(t *testing.T) {

@@ -52,7 +52,7 @@ func (p *planner) choiceUnderReview(c *cluster) choice {
 	if goal.DeploymentID == r.deploymentID && !hasOtherCopies {
 		kept := keepRelease(version, goal)
 		kept.review = r
-		if mayEnd := isAgent || !p.Restore.Paused && p.isSynced() && !p.HasOutdatedCaches; mayEnd {
+		if mayEnd := isAgent || !p.Restore.Paused && p.isSynced() && !p.needsCurrentCaches(r); mayEnd {
 			kept.outcome = resumes
 			kept.isReviewed = !isAgent
 		}

@@ -56,10 +56,14 @@ func (p *planner) awaitSync(differs bool) {
 	}
 }
 
-// awaitCaches notes that a review cannot end yet. After an etcd restore, an outdated cache still has the lost edits, so the hub seems
-// to want what the cluster runs. The restored objects would then arrive as edits, and be deployed without a confirmation.
-func (p *planner) awaitCaches() {
-	if p.HasOutdatedCaches && !p.Restore.Paused {
+// needsCurrentCaches reports whether a review cannot end yet. After an etcd restore, an outdated cache still has the lost edits, so
+// the hub seems to want what the cluster runs. The restored objects would then arrive as edits, and be deployed without a
+// confirmation. A release that has lost nothing does not wait, because a user's next edit would be held meanwhile.
+func (p *planner) needsCurrentCaches(r *review) bool { return r.isLost && p.HasOutdatedCaches }
+
+// awaitCaches notes a review that waits for the caches.
+func (p *planner) awaitCaches(r *review) {
+	if p.needsCurrentCaches(r) && !p.Restore.Paused {
 		p.waitsForCaches = true
 		p.requeueIn(cacheRecheck) // a list that changes nothing causes no event
 	}
