@@ -1517,6 +1517,8 @@ spec:
                 type: boolean
             type: object
         type: object
+    selectableFields:
+    - jsonPath: .status.clusterName
     served: true
     storage: true
     subresources:
