@@ -20,6 +20,7 @@ import (
 	"github.com/rancher/fleet/pkg/cli/listing"
 	"github.com/rancher/fleet/pkg/cli/output"
 	"github.com/rancher/fleet/pkg/cli/view/explain"
+	"github.com/rancher/fleet/pkg/common/names"
 	"github.com/rancher/fleet/pkg/kube/clientconfig"
 	"github.com/rancher/fleet/pkg/registration"
 )
@@ -77,9 +78,9 @@ func complete(ctx context.Context, commands []*cli.Command, words []string) []st
 	}
 	if workspace, rest, both := strings.Cut(last, "/"); both && flagNamed(verb, flags.Namespace) != nil && typed[flags.Namespace] == "" && len(validation.IsDNS1123Label(workspace)) == 0 {
 		typed[flags.Namespace] = workspace
-		return prefixed(workspace+"/", matching(arguments(ctx, name, typed), rest))
+		return prefixed(workspace+"/", matching(arguments(ctx, name, typed, rest), rest))
 	}
-	return matching(arguments(ctx, name, typed), last)
+	return matching(arguments(ctx, name, typed, last), last)
 }
 
 // unbroken takes out what bash breaks --flag=value at: it hands over three words, and completes the last alone.
@@ -177,8 +178,8 @@ func values(ctx context.Context, flag string, typed map[string]string) []string 
 	return nil
 }
 
-// arguments are the names that a verb takes.
-func arguments(ctx context.Context, verb string, typed map[string]string) []string {
+// arguments are the names that a verb takes. Those that do not begin with word may be missing.
+func arguments(ctx context.Context, verb string, typed map[string]string, word string) []string {
 	switch verb {
 	case "completion":
 		return slices.Collect(maps.Keys(completionScripts))
@@ -201,18 +202,16 @@ func arguments(ctx context.Context, verb string, typed map[string]string) []stri
 		return selectedNames(ctx, hub.Bundles, hub.WithoutAgentBundles, typed, func(b *fleet.Bundle) bool { return len(b.Status.History) > 0 })
 	case "gitrepo explain", "gitrepo wait", "gitrepo sync", "gitrepo remove":
 		return allNames(ctx, hub.GitRepos, typed)
-	case "bundle approve", "bundle explain", "bundle wait", "bundle confirm":
-		return allNames(ctx, hub.Bundles, typed)
+	case "bundle approve", "bundle explain", "bundle wait", "bundle confirm", "bundle resources":
+		return selectedNames[metav1.PartialObjectMetadata](ctx, hub.Bundles, bundleSelector(word), typed, nil)
 	case "gitrepo pause", "gitrepo resume":
 		return objectNames(ctx, hub.GitRepos, typed, func(r *fleet.GitRepo) bool { return r.Spec.Paused == (verb == "gitrepo resume") })
 	case "cluster pause", "cluster resume":
 		return objectNames(ctx, hub.Clusters, typed, func(o *fleet.Cluster) bool { return o.Spec.Paused == (verb == "cluster resume") })
 	case "bundle pause", "bundle resume":
-		return objectNames(ctx, hub.Bundles, typed, func(o *fleet.Bundle) bool { return o.Spec.Paused == (verb == "bundle resume") })
+		return selectedNames(ctx, hub.Bundles, bundleSelector(word), typed, func(o *fleet.Bundle) bool { return o.Spec.Paused == (verb == "bundle resume") })
 	case "helmop pause", "helmop resume":
 		return objectNames(ctx, hub.HelmOps, typed, func(o *fleet.HelmOp) bool { return o.Spec.Paused == (verb == "helmop resume") })
-	case "bundle resources":
-		return allNames(ctx, hub.Bundles, typed)
 	case "helmop explain", "helmop wait":
 		return allNames(ctx, hub.HelmOps, typed)
 	case "notifier test":
@@ -225,6 +224,14 @@ func arguments(ctx context.Context, verb string, typed map[string]string) []stri
 		})
 	}
 	return nil
+}
+
+// bundleSelector leaves out the agent Bundle of each cluster, unless such a name can begin with word.
+func bundleSelector(word string) string {
+	if prefix := names.AgentBundle(""); strings.HasPrefix(prefix, word) || strings.HasPrefix(word, prefix) {
+		return ""
+	}
+	return hub.WithoutAgentBundles
 }
 
 func allNames(ctx context.Context, what hub.Kind, typed map[string]string) []string {

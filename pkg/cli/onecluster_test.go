@@ -2,14 +2,19 @@ package cli
 
 import (
 	"fmt"
+	"net/http"
+	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/common/names"
@@ -104,4 +109,69 @@ func TestQuestionsAboutOneClusterDoNotReadTheOthers(t *testing.T) {
 			return strings.HasSuffix(r.Path, "/v1alpha1/bundledeployments")
 		}))
 	}
+}
+
+func TestRenderReadsOnlyItsCluster(t *testing.T) {
+	h := hubWithReadyBundle(t)
+	h.hosts("two", inProd)
+	editRepo(func(r *fleet.GitRepo) {
+		r.Spec.Repo, r.Spec.Targets = "https://git.example/apps", []fleet.GitTarget{{ClusterName: "two"}}
+	})(h)
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.WriteFile("cm.yaml", []byte(configMapYAML), 0o600))
+	for _, name := range []string{"two", "fleet-default/two"} {
+		h.Reset()
+		assert.Contains(t, commandOutput(t, 0, "render --gitrepo apps --cluster "+name), "kind: ConfigMap")
+		assert.False(t, h.listedAllClusters(), name)
+	}
+	assert.Contains(t, commandOutput(t, 1, "render --gitrepo apps --cluster twa"), "among 2 clusters: one, two")
+	assert.Contains(t, commandOutput(t, 1, "render --gitrepo apps"), "select one of 2 clusters")
+}
+
+func TestCompletionReadsAgentBundlesOnlyIfTheyCanMatch(t *testing.T) {
+	h := hubWithReadyBundle(t)
+	h.put("Bundle", aBundle(configMapYAML, func(b *fleet.Bundle) {
+		b.Name, b.Labels = names.AgentBundle("one"), map[string]string{names.AgentBundleLabel: "true"}
+	}))
+	for _, word := range []string{"f", "fleet-agent-", "fleet-agent-o"} {
+		assert.Equal(t, "fleet-agent-one", commandOutput(t, 0, "__complete -- bundle explain "+word))
+	}
+	h.Reset()
+	assert.Equal(t, "app", commandOutput(t, 0, "__complete -- bundle explain a"))
+	assert.False(t, slices.ContainsFunc(h.Requests(), func(r kubetest.Request) bool {
+		return strings.HasSuffix(r.Path, "/bundles") && r.LabelSelector == ""
+	}))
+}
+
+func TestClusterExplainSelectsItsRegistrationsIfTheHubCan(t *testing.T) {
+	h := newTestHub(t, "")
+	h.put("Cluster", aCluster("fleet-default", "a", func(c *fleet.Cluster) { c.Spec.ClientID = "client-1" }))
+	h.put("ClusterRegistration", aRequest("fleet-default", "request-pending"))
+	for _, name := range []string{"a", "b"} {
+		h.put("ClusterRegistration", aRequest("fleet-default", "request-of-"+name, func(r *fleet.ClusterRegistration) {
+			r.Status.Granted, r.Status.ClusterName = true, name
+		}))
+	}
+	registrations := func() []string {
+		_, out, _ := typed("cluster", "explain", "a", "-o", "json")
+		return sets.List(sets.New(regexp.MustCompile(`request-[a-z-]+`).FindAllString(out, -1)...))
+	}
+	listedAll := func() bool {
+		return slices.ContainsFunc(h.Requests(), func(r kubetest.Request) bool {
+			return strings.HasSuffix(r.Path, "/clusterregistrations") && r.FieldSelector == ""
+		})
+	}
+	h.Reset()
+	assert.Equal(t, []string{"request-of-a", "request-pending"}, registrations())
+	assert.False(t, listedAll())
+
+	h.identify("jane", func(w http.ResponseWriter, r *http.Request) bool {
+		isUnsupported := strings.HasPrefix(r.URL.Query().Get("fieldSelector"), "status.")
+		if isUnsupported {
+			kubetest.Fail(w, http.StatusBadRequest, metav1.StatusReasonBadRequest, "field label not supported: status.clusterName")
+		}
+		return isUnsupported
+	})
+	assert.Equal(t, []string{"request-of-a", "request-pending"}, registrations())
+	assert.True(t, listedAll())
 }

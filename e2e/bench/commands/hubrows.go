@@ -98,9 +98,9 @@ var hubRows = []Row{
 	{Args: "cluster readmit site-0003 --dry-run", Exit: 1, Prints: "not revoked", Needs: needs(site)},
 	{Args: "cluster recover --dir ../recovery", Needs: needs(clusters)},
 	{Args: "cluster redeploy --all --dry-run", Needs: needs(clusters)},
-	{Args: "cluster remove site-0003 --hub-only --yes", EndsAtWrite: true, Needs: needs(userBundles, clusters, siteDeployed)},
+	{Args: "cluster remove site-0003 --hub-only --yes", EndsAtWrite: true, Needs: needs(userBundles, clusters, siteDeployed, deployed("platform-gated"))},
 	{Args: "cluster resume site-0003", Needs: needs(site)},
-	{Args: "cluster revoke site-0003 --dry-run", Needs: needs(userBundles, clusters, siteDeployed)},
+	{Args: "cluster revoke site-0003 --dry-run", Needs: needs(userBundles, clusters, deployed("platform-gated"))},
 	{Args: "cluster set-token-ttl --all --ttl 720h --dry-run", Needs: needs(clusters)},
 	{Args: "cluster takeover --all", Needs: needs(clusters)},
 
@@ -135,7 +135,7 @@ var hubRows = []Row{
 	{Args: "cleanup clusterregistration --dry-run", Needs: needs(clusters, registrations)},
 	{Args: "cleanup gitjob --dry-run", Needs: needs("jobs -A")},
 
-	{Name: "completion of a bundle", Args: "__complete -- bundle explain platform-s", Prints: "platform-sites", Needs: needs(bundles), Target: Target{Seconds: 2}},
+	{Name: "completion of a bundle", Args: "__complete -- bundle explain platform-s", Prints: "platform-sites", Needs: needs(userBundles), Target: Target{Seconds: 2}},
 	{Name: "completion of a bundle with a history", Args: "__complete -- bundle rollback platform-s", Prints: "platform-sites", Needs: needs(userBundles), Target: Target{Seconds: 2}},
 	{Name: "completion of a cluster", Args: "__complete -- cluster explain site", Prints: lastSite, Needs: needs(clusters), Target: Target{Seconds: 2}},
 }

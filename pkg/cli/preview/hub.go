@@ -1,10 +1,12 @@
 package preview
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
@@ -32,6 +34,8 @@ type hubState struct {
 	// deployed has the GitRepo's Bundles.
 	deployed *state
 	urls     func() []string
+	// onlyCluster is set if a preview needs no other Cluster.
+	onlyCluster hub.Ref
 }
 
 func newHubState(client *hub.Client, namespace, name string) *hubState {
@@ -41,8 +45,13 @@ func newHubState(client *hub.Client, namespace, name string) *hubState {
 	return h
 }
 
-func readHub(ctx context.Context, client *hub.Client, namespace, name string) (*hubState, error) {
+func readHub(ctx context.Context, request Request) (*hubState, error) {
+	client, namespace, name := request.Hub, request.Namespace, request.Name
 	h := newHubState(client, namespace, name)
+	if request.OnlySelected {
+		h.onlyCluster, _ = hub.ParseRef(request.Cluster, "") // findCluster reports an invalid name
+		h.onlyCluster.Workspace = cmp.Or(h.onlyCluster.Workspace, namespace)
+	}
 	ref := hub.Ref{Workspace: namespace, Name: name}
 	repo, err := hub.Get[fleet.GitRepo](ctx, h.client, hub.GitRepos, ref)
 	if apierrors.IsNotFound(err) {
@@ -120,8 +129,16 @@ func (h *hubState) readInventory(ctx context.Context, namespace string) error {
 		}
 		known.add(h.objects)
 	}
-	for _, workspace := range target.Candidates(&fleet.Bundle{ObjectMeta: metav1.ObjectMeta{Namespace: namespace}}, mappings, known.namespaces) {
-		for _, kind := range []hub.Kind{hub.Clusters, hub.ClusterGroups} {
+	workspaces := target.Candidates(&fleet.Bundle{ObjectMeta: metav1.ObjectMeta{Namespace: namespace}}, mappings, known.namespaces)
+	kinds := []hub.Kind{hub.Clusters, hub.ClusterGroups}
+	if h.onlyCluster.Name != "" && slices.Contains(workspaces, h.onlyCluster.Workspace) {
+		// If it cannot be read, the error for an unknown cluster needs the other names.
+		if raw, err := hub.Get[unstructured.Unstructured](ctx, h.client, hub.Clusters, h.onlyCluster); err == nil && h.addObject(raw) == nil {
+			kinds = []hub.Kind{hub.ClusterGroups}
+		}
+	}
+	for _, workspace := range workspaces {
+		for _, kind := range kinds {
 			if err := h.readObjects(ctx, kind, workspace); err != nil {
 				return err
 			}
@@ -131,17 +148,18 @@ func (h *hubState) readInventory(ctx context.Context, namespace string) error {
 }
 
 func (h *hubState) readObjects(ctx context.Context, kind hub.Kind, namespace string) error {
-	err := hub.Each(ctx, h.client, kind, namespace, metav1.ListOptions{}, func(raw *unstructured.Unstructured) error {
-		// The rest of a status is large, and not needed.
-		namespace, _, _ := unstructured.NestedString(raw.Object, "status", "namespace")
-		raw.Object["status"] = map[string]any{"namespace": namespace}
-		object, _, err := decodeObject(raw)
-		if err == nil && object != nil {
-			h.objects.add(object)
-		}
-		return err
-	})
-	return listError(kind, err)
+	return listError(kind, hub.Each(ctx, h.client, kind, namespace, metav1.ListOptions{}, h.addObject))
+}
+
+func (h *hubState) addObject(raw *unstructured.Unstructured) error {
+	// The rest of a status is large, and not needed.
+	namespace, _, _ := unstructured.NestedString(raw.Object, "status", "namespace")
+	raw.Object["status"] = map[string]any{"namespace": namespace}
+	object, _, err := decodeObject(raw)
+	if err == nil && object != nil {
+		h.objects.add(object)
+	}
+	return err
 }
 
 func (h *hubState) addBundle(ctx context.Context, stored *fleet.Bundle) error {

@@ -60,7 +60,8 @@ type Request struct {
 	ForOneCluster bool
 	// Full keeps version labels and checksums in the text of a diff.
 	Full bool
-	// OnlySelected leaves out the files of the bundles that Paths do not select. Only Render and Values can do without them.
+	// OnlySelected leaves out the files of the bundles that Paths do not select, and the hub's Clusters other than Cluster. Only Render
+	// and Values can do without them.
 	OnlySelected bool
 	// Progress is a terminal on which long steps are shown. It may be nil.
 	Progress io.Writer
@@ -139,7 +140,7 @@ func (p *Preview) load(ctx context.Context) (err error) {
 		return err
 	}
 	if p.request.Hub != nil {
-		if p.hub, err = readHub(ctx, p.request.Hub, p.request.Namespace, p.request.Name); err != nil {
+		if p.hub, err = readHub(ctx, p.request); err != nil {
 			return err
 		}
 		p.base = p.hub.deployed

@@ -96,6 +96,7 @@ func (f filter) matches(obj *unstructured.Unstructured) bool {
 	set := fields.Set{"metadata.name": obj.GetName(), "metadata.namespace": obj.GetNamespace(), "type": kind}
 	set["involvedObject.apiVersion"], _, _ = unstructured.NestedString(obj.Object, "involvedObject", "apiVersion")
 	set["involvedObject.uid"], _, _ = unstructured.NestedString(obj.Object, "involvedObject", "uid")
+	set["status.clusterName"], _, _ = unstructured.NestedString(obj.Object, "status", "clusterName")
 	return f.labels.Matches(labels.Set(obj.GetLabels())) && f.fields.Matches(set)
 }
 

@@ -135,7 +135,7 @@ func (r factReader) tokensFor(f *explain.Facts) (map[string]bool, *fleet.Cluster
 }
 
 func (r factReader) requests(f *explain.Facts, named map[string]bool) {
-	err := hub.Each(r.ctx, r.client, hub.Registrations, f.Workspace, metav1.ListOptions{}, func(request *fleet.ClusterRegistration) error {
+	err := hub.EachRegistrationFor(r.ctx, r.client, hub.Ref{Workspace: f.Workspace, Name: f.Name}, func(request *fleet.ClusterRegistration) error {
 		if explain.Concerns(request, f.Cluster, f.Name, named) && len(f.Requests.Value) < maxRequests {
 			f.Requests.Value = append(f.Requests.Value, request)
 		}

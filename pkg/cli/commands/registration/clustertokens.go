@@ -32,7 +32,7 @@ type ClusterTokens struct {
 func UsableTokens(h *hub.Client, c *cli.Context, cluster *fleet.Cluster) (tokens ClusterTokens) {
 	registeredWith := map[string]bool{}
 	var grants []*fleet.ClusterRegistration
-	err := hub.Each(c.Context, h, hub.Registrations, cluster.Namespace, metav1.ListOptions{}, func(r *fleet.ClusterRegistration) error {
+	err := hub.EachRegistrationFor(c.Context, h, hub.RefOf(cluster), func(r *fleet.ClusterRegistration) error {
 		if explain.Concerns(r, cluster, cluster.Name, nil) {
 			registeredWith[r.Labels[names.RegistrationTokenLabel]] = true
 		}
