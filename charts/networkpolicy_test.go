@@ -52,6 +52,7 @@ func TestUpgradeDoesNotCutOffAHubThatDeniesByDefault(t *testing.T) {
 	assert.Equal(t, networkingv1.NetworkPolicySpec{
 		Ingress: []networkingv1.NetworkPolicyIngressRule{{}}, Egress: []networkingv1.NetworkPolicyEgressRule{{}}, PolicyTypes: []networkingv1.PolicyType{egress, ingress},
 	}, allowAll.Spec)
+	assert.Equal(t, "keep", allowAll.Annotations["helm.sh/resource-policy"], "a rollback or a reinstall must not delete it")
 	assert.Equal(t, allowAll, kept(current, deny, allowAll), "the next upgrade")
 	assert.Equal(t, []networkingv1.PolicyType{ingress}, kept(older, policy("deny", "", ingress)).Spec.PolicyTypes)
 

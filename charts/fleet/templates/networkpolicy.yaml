@@ -20,6 +20,8 @@ metadata:
   name: {{ $name }}
   namespace: {{ .Release.Namespace }}
   annotations:
+    # After a rollback or a reinstall, the agent's policy no longer covers the hub.
+    helm.sh/resource-policy: keep
     kubernetes.io/description: Keeps the hub connected in a namespace that denies by default. Delete it once your own policies allow the hub's traffic.
 spec:
   podSelector: {}
