@@ -77,6 +77,12 @@ func TestSwitchLeavesUpstreamsRepository(t *testing.T) {
 	assertRepository(t, hub(mirrorValues("mirror.example.net", "localhost/fleet")).withLive(upstream), "mirror.example.net/fleet")
 }
 
+func TestRestoreChangesNoImageRepository(t *testing.T) {
+	restored := &corev1.ConfigMap{Data: map[string]string{"config": `{"agentImage": "mirror.example.net/rancher/fleet-agent:v0.11.0", "agentHeartbeatInterval": "1m"}`}}
+	restored.Namespace, restored.Name = names.DefaultSystemNamespace, "fleet-controller"
+	assertRepository(t, hub(mirrorValues("mirror.example.net", "localhost/fleet")).withLive(restored), "mirror.example.net/rancher/fleet")
+}
+
 func TestAnUpgradeChangesNoImageRepository(t *testing.T) {
 	const mirror, repository = "mirror.example.net", "registry.example.com/team/fleet"
 	const prefixed, replaced = mirror + "/" + repository, mirror + "/team/fleet"
@@ -101,6 +107,8 @@ func TestAnUpgradeChangesNoImageRepository(t *testing.T) {
 
 		const formerDefault, local = "rancher/fleet", "localhost/fleet"
 		assertRepository(t, upgrade(mirrorValues(mirror, formerDefault), mirrorValues(mirror, local)), mirror+"/"+formerDefault)
+		assertRepository(t, upgrade(mirrorValues("old.example.net", formerDefault), mirrorValues(mirror, local)), mirror+"/"+formerDefault)
+		assertRepository(t, upgrade(mirrorValues("", formerDefault), mirrorValues(mirror, local)), mirror+"/fleet")
 		assertRepository(t, upgrade(mirrorValues(mirror, formerDefault), values), replaced)
 		assertRepository(t, upgrade(mirrorValues("", formerDefault), mirrorValues("", local)), local)
 	}

@@ -9,7 +9,7 @@ prefixed name or the former default: an upgrade must not change the repository o
 {{- $formerDefault := printf "%s/rancher/%s" . $path -}}
 {{- if ne $path $repository -}}
 {{- range dig "spec" "template" "spec" "containers" list (lookup "apps/v1" "Deployment" $.Release.Namespace "fleet-agent") -}}
-{{- if and (hasPrefix "localhost/" $repository) (hasPrefix (print $formerDefault ":") .image) -}}
+{{- if and (hasPrefix "localhost/" $repository) (contains (print "/rancher/" $path ":") .image) -}}
 {{- $prefixed = $formerDefault -}}
 {{- $usePrefix = true -}}
 {{- else if kindIs "invalid" $.Values.prefixRegistry -}}

@@ -6,7 +6,8 @@
 {{- end -}}
 
 {{/* An image: dict "root" the chart's context, "image" a value with repository and tag. A mirror replaces its registry.
-An upgrade must not change a repository in a mirror, so the hub keeps a name that an earlier release gave it there. */}}
+An upgrade must not change a repository in a mirror, so the hub keeps a name that an earlier release gave it there,
+also if the mirror has a new address. */}}
 {{- define "fleet.image" -}}
 {{- $mirror := include "fleet.registry" .root -}}
 {{- $repository := .image.repository -}}
@@ -17,13 +18,16 @@ An upgrade must not change a repository in a mirror, so the hub keeps a name tha
 {{- $deployed := print " " (default "" $config.agentImage) -}}
 {{- range dig "spec" "template" "spec" "containers" list (lookup "apps/v1" "Deployment" $namespace "fleet-controller") -}}
 {{- $deployed = print $deployed " " .image -}}
+{{- else -}}
+{{- /* A restore has only the ConfigMap. */ -}}
+{{- $deployed = print $deployed (replace "-agent:" ":" $deployed) -}}
 {{- end -}}
 {{- $usesPrefix := eq (toString .root.Values.prefixRegistry) "true" -}}
 {{- if kindIs "invalid" .root.Values.prefixRegistry -}}
 {{- $usesPrefix = contains (print " " $mirror $repository ":") $deployed -}}
 {{- end -}}
 {{- /* Upstream Fleet has no heartbeats. Its repository has its own images, so a switch must leave it. */ -}}
-{{- $hadFormerDefault := and $config.agentHeartbeatInterval (contains (print " " $mirror "rancher/" $path ":") $deployed) -}}
+{{- $hadFormerDefault := and $config.agentHeartbeatInterval (contains (print "/rancher/" $path ":") $deployed) -}}
 {{- if and (hasPrefix "localhost/" $repository) $hadFormerDefault -}}
 {{- $repository = print "rancher/" $path -}}
 {{- else if not $usesPrefix -}}
