@@ -41,7 +41,8 @@ func (r Remote) withBinding(operation func(Remote) error) error {
 		return err
 	}
 	if refusal := r.Binding.Check(origin, errors.Is(err, transport.ErrAuthenticationRequired)); refusal != nil {
-		if deniedStatus(err) != 0 || errors.Is(failure, ErrNotFound) {
+		// go-git has no error type for a redirect, such as one to a login page.
+		if errors.Is(failure, ErrAuth) || errors.Is(failure, ErrNotFound) || strings.HasPrefix(failure.Error(), "http redirect:") {
 			return fmt.Errorf("%w; %s", failure, refusal.Error())
 		}
 		return err

@@ -44,6 +44,12 @@ func TestBoundCredentialsReachOnlyTheirServer(t *testing.T) {
 			return true
 		}
 	}
+	loginPage := func(w http.ResponseWriter, r *http.Request) bool {
+		if r.URL.Path != "/login" {
+			http.Redirect(w, r, "/login", http.StatusFound)
+		}
+		return false
+	}
 	for name, test := range map[string]struct {
 		server       gittest.Middleware
 		binding      fakeBinding
@@ -58,7 +64,8 @@ func TestBoundCredentialsReachOnlyTheirServer(t *testing.T) {
 		"second server":             {private, fakeBinding{recorded: other}, false, other, "withheld"},
 		"not found":                 {refuseAnonymous(http.MethodGet, http.StatusNotFound), fakeBinding{}, false, "", "withheld"},
 		"not found, inherited":      {refuseAnonymous(http.MethodGet, http.StatusNotFound), fakeBinding{isInherited: true}, true, own, ""},
-		"download limit":            {refuseAnonymous(http.MethodPost, http.StatusUnauthorized), fakeBinding{}, false, "", "limit anonymous"},
+		"download limit":            {refuseAnonymous(http.MethodPost, http.StatusUnauthorized), fakeBinding{}, false, "", "avoid that limit; withheld"},
+		"login page":                {loginPage, fakeBinding{}, false, "", "withheld"},
 		"download limit, inherited": {refuseAnonymous(http.MethodPost, http.StatusUnauthorized), fakeBinding{isInherited: true}, true, own, ""},
 		"rate limit, inherited":     {refuseAnonymous(http.MethodGet, http.StatusTooManyRequests), fakeBinding{isInherited: true}, true, own, ""},
 		"outage, inherited":         {refuseAnonymous(http.MethodGet, http.StatusBadGateway), fakeBinding{isInherited: true}, false, "", "HTTP 502"},

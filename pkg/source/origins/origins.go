@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	coordination "github.com/rancher/wrangler/v3/pkg/generated/controllers/coordination.k8s.io/v1"
 	core "github.com/rancher/wrangler/v3/pkg/generated/controllers/core/v1"
@@ -75,10 +76,20 @@ func (r Record) check(recorded []string, origin string) error {
 		r.Secret, origin, strings.Join(recorded, " and "), r.Field)
 }
 
+// Withheld explains why an anonymous request has failed, if the server has not asked for credentials.
+func (r Record) Withheld() error {
+	return fmt.Errorf("the default Secret %s is not sent, because the server is not among its origins: to send it, name it in %s", r.Secret, r.Field)
+}
+
+// writing keeps the workers of one process from conflicting: after an upgrade, all workspaces record their origins together.
+var writing sync.Mutex
+
 // Add records an origin. Unless isInherited is set, it must be the first.
 func (r Record) Add(origin string, isInherited bool) error {
+	writing.Lock()
+	defer writing.Unlock()
 	lostRace := func(err error) bool { return apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) }
-	return retry.OnError(retry.DefaultRetry, lostRace, func() error {
+	return retry.OnError(retry.DefaultBackoff, lostRace, func() error {
 		stored, err := r.read()
 		recorded := r.originsIn(stored)
 		if err != nil || slices.Contains(recorded, origin) {

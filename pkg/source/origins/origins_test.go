@@ -1,8 +1,12 @@
 package origins
 
 import (
+	"fmt"
+	"runtime"
+	"sync"
 	"testing"
 
+	core "github.com/rancher/wrangler/v3/pkg/generated/controllers/core/v1"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	coordinationv1 "k8s.io/api/coordination/v1"
@@ -60,4 +64,26 @@ func TestSecretGetsNoFirstOriginDuringARestore(t *testing.T) {
 
 	require.NoError(t, record.Add(origin, true))
 	assert.NoError(t, record.CheckLive(origin), "the origins were restored")
+}
+
+// slowReads lets other workers run between a read and the write that follows it.
+type slowReads struct{ core.ConfigMapController }
+
+func (s slowReads) Get(namespace, name string, options metav1.GetOptions) (*corev1.ConfigMap, error) {
+	defer runtime.Gosched()
+	return s.ConfigMapController.Get(namespace, name, options)
+}
+
+func TestManyWorkspacesRecordTheirOriginsConcurrently(t *testing.T) {
+	const workspaces = 200
+	shared, configMaps := newHub()
+	shared.ConfigMaps = slowReads{configMaps}
+	var workers sync.WaitGroup
+	for i := range workspaces {
+		record := shared
+		record.Workspace = fmt.Sprint("team-", i)
+		workers.Go(func() { assert.NoError(t, record.Add("https://git.example:443", true)) })
+	}
+	workers.Wait()
+	assert.Len(t, configMaps.Live(shared.SystemNamespace, names.CredentialOriginsConfigMap).Data, workspaces)
 }

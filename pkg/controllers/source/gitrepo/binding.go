@@ -1,7 +1,6 @@
 package gitrepo
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -33,7 +32,7 @@ func (b binding) Check(origin string, isDemanded bool) error {
 	if err := b.CheckLive(origin); err != nil || isDemanded {
 		return err
 	}
-	return fmt.Errorf("the default Secret %s is not sent, because the server does not ask for credentials: to send it, name it in %s", b.Secret, b.Field)
+	return b.Withheld()
 }
 
 func (b binding) Add(origin string) error { return b.Record.Add(origin, b.isInherited(origin)) }

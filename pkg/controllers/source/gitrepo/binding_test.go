@@ -43,7 +43,7 @@ func TestDefaultSecretGetsOneOriginAndTheInheritedOnes(t *testing.T) {
 	configMaps := controllertest.New[*corev1.ConfigMap, *corev1.ConfigMapList]("", "configmaps")
 	h := &handler{Deps: Deps{GitRepos: repos, ConfigMaps: configMaps, Leases: unpausedHub(), SystemNamespace: "system"}}
 	b := h.bindingOf("ws", "gitcredential")
-	assert.ErrorContains(t, b.Check(otherOrigin, false), "does not ask for credentials")
+	assert.ErrorContains(t, b.Check(otherOrigin, false), "is not among its origins")
 	require.NoError(t, b.Check(otherOrigin, true))
 	require.NoError(t, b.Add(otherOrigin))
 

@@ -11,6 +11,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/common/conditions"
+	"github.com/rancher/fleet/pkg/common/httptransport"
 	"github.com/rancher/fleet/pkg/common/safetext"
 	"github.com/rancher/fleet/pkg/source/bundlereader"
 	"github.com/rancher/fleet/pkg/source/origins"
@@ -43,7 +44,7 @@ func (h *handler) bindDefaultSecret(o *observed, auth bundlereader.Auth) (bundle
 	chart := charts[unknown[0]]
 	probe := h.probes.track(key, query{
 		uid: o.op.UID, repo: chart.Repo, chart: chart.Chart, constraint: chart.Version, forceSync: o.spec.ForceSyncGeneration,
-		auth: auth, record: record, isInherited: isInherited,
+		auth: auth, record: record, isInherited: isInherited, generation: o.op.Generation,
 	})
 	isPublic := probe != nil && probe.err == nil && probe.version == ""
 	needsPlainHTTP := auth.BasicHTTP && strings.HasPrefix(cmp.Or(chart.Repo, chart.Chart), "oci://") // only a Secret can tell an agent that
@@ -61,7 +62,17 @@ func (h *handler) bindDefaultSecret(o *observed, auth bundlereader.Auth) (bundle
 			"name a Secret with basicHTTP in %s", record.Secret, unknown[0], record.Field)}
 	}
 	o.spec.HelmSecretName, o.caBundle, o.spec.InsecureSkipTLSverify = "", auth.CABundle, auth.InsecureSkipVerify
+	o.withheld = record.Withheld()
 	return anonymous(auth), nil
+}
+
+// explain adds to a failure that credentials were withheld, unless the server is down. Many servers answer with 403, 404 or a login
+// page instead of asking for them.
+func (r *pollResult) explain(withheld error) *pollResult {
+	if r == nil || r.err == nil || withheld == nil || httptransport.IsUnavailable(httptransport.WithoutCredentials(r.err)) {
+		return r
+	}
+	return &pollResult{err: fmt.Errorf("%w; %s", r.err, withheld.Error()), at: r.at}
 }
 
 // probeServer downloads a chart anonymously, and with the default Secret if the server demands it and may get it. It returns the

@@ -27,6 +27,8 @@ type observed struct {
 	rejected *problem
 	// caBundle is trusted unless the Helm Secret has its own.
 	caBundle []byte
+	// withheld is set if the chart's server does not get the default Secret.
+	withheld error
 	// bundle is nil if the HelmOp does not own one.
 	bundle      *fleet.Bundle
 	deployments []*fleet.BundleDeployment
@@ -88,7 +90,7 @@ func (h *handler) observe(_ context.Context, op *fleet.HelmOp) (*observed, error
 	o.poll = h.versions.track(key, query{
 		uid: op.UID, repo: spec.Helm.Repo, chart: spec.Helm.Chart, constraint: spec.Helm.Version,
 		forceSync: spec.ForceSyncGeneration, interval: o.pollingInterval(), auth: auth, syncRequest: o.syncRequest(),
-	})
+	}).explain(o.withheld)
 	return o, nil
 }
 

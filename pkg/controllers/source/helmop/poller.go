@@ -36,9 +36,11 @@ type query struct {
 	forceSync               int64
 	syncRequest             string
 	auth                    bundlereader.Auth
-	// record and isInherited are set only for a probe.
+	// record, isInherited and generation are set only for a probe. An edit repeats it, because the agents then download the chart
+	// again, which may have become private.
 	record      origins.Record
 	isInherited bool
+	generation  int64
 	// interval is zero to stop after the first success.
 	interval time.Duration
 }
