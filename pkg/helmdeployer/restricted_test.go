@@ -2,16 +2,12 @@ package helmdeployer
 
 import (
 	"context"
-	"net/http"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
-	"github.com/rancher/fleet/pkg/kube/kubetest"
 )
 
 func TestPruningWithRestrictedPermissions(t *testing.T) {
@@ -48,13 +44,7 @@ func TestPruningWithRestrictedPermissions(t *testing.T) {
 				owner = metav1.OwnerReference{APIVersion: live.GetAPIVersion(), Kind: test.owner, Name: "db", UID: live.GetUID()}
 			}
 			w.put(&corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: appNamespace, Name: "data", OwnerReferences: []metav1.OwnerReference{owner}}})
-			w.breaks(func(rw http.ResponseWriter, r *http.Request) bool {
-				denied := !isWrite(r) && strings.HasSuffix(r.URL.Path, test.forbidden)
-				if denied {
-					kubetest.Fail(rw, http.StatusForbidden, metav1.StatusReasonForbidden, "forbidden")
-				}
-				return denied
-			})
+			w.forbidsReading(test.forbidden)
 
 			deployed, err := d.Deploy(t.Context(), guards, raw("app", configMap("a", "x")))
 			if test.err != "" {

@@ -32,6 +32,8 @@ type step struct {
 	version string
 	// wasRetained is set if an earlier operation has retained it.
 	wasRetained bool
+	// heldClaims are the UIDs of a Namespace's claims that are not retained themselves.
+	heldClaims []string
 	// receivers declare the object. denied is set once none of them had permission to take it.
 	receivers []Receiver
 	denied    bool
@@ -181,7 +183,12 @@ func (c *Client) observeData(s *step) error {
 		s.facts.holdsData = true
 	case namespaceKind:
 		claims, err := c.claimsIn(s.info.Name)
-		s.facts.holdsData = len(claims) > 0
+		s.facts.holdsData, s.heldClaims = len(claims) > 0, nil
+		for _, claim := range claims {
+			if !isRetained(&claim) {
+				s.heldClaims = append(s.heldClaims, string(claim.UID))
+			}
+		}
 		return err
 	}
 	return nil
@@ -282,6 +289,13 @@ func (c *Client) deleteObject(info *resource.Info, uid types.UID, version string
 
 func ignoreNotFound(err error) error {
 	if apierrors.IsNotFound(err) {
+		return nil
+	}
+	return err
+}
+
+func ignoreForbidden(err error) error {
+	if apierrors.IsForbidden(err) {
 		return nil
 	}
 	return err
