@@ -12,8 +12,13 @@ import (
 	"github.com/stretchr/testify/require"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/validation/field"
 
+	"github.com/rancher/fleet/pkg/common/shortcause"
 	"github.com/rancher/fleet/pkg/helmdeployer/cluster"
 	"github.com/rancher/fleet/pkg/kube/kubetest"
 )
@@ -133,6 +138,41 @@ func TestRetainedClaimIsAdopted(t *testing.T) {
 			assert.Equal(t, adopter, live.GetAnnotations()[cluster.ReleaseNameAnnotation])
 			assert.NotContains(t, live.GetLabels(), cluster.PruneLabel)
 			assert.Equal(t, tenant, w.userOf("PATCH /api/v1/namespaces/apps/persistentvolumeclaims/data"))
+		})
+	}
+}
+
+func TestRetainedClaimThatCannotBeChangedStaysRetained(t *testing.T) {
+	const changed = "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: {storageClassName: fast}}"
+	for name, job := range map[string]Job{"recreated": raw("app", changed), "renamed": raw("new", changed), "atomic": named("atomic", changed)} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			d := w.deployer()
+			guards, retained := retaining()
+			mustDeployWith(t, d, guards, raw("app", claim))
+			require.NoError(t, d.Uninstall(t.Context(), guards, "app"))
+			w.breaks(func(rw http.ResponseWriter, r *http.Request) bool {
+				isApply := onPath(r, "/persistentvolumeclaims") && r.Header.Get("Content-Type") == string(types.ApplyPatchType)
+				if isApply {
+					kubetest.FailWith(rw, apierrors.NewInvalid(schema.GroupKind{Kind: claimKind}, "data",
+						field.ErrorList{field.Forbidden(field.NewPath("spec"), "spec is immutable after creation")}))
+				}
+				return isApply
+			})
+			for range 2 {
+				clear(retained.volumes)
+				_, err := d.Deploy(t.Context(), guards, job)
+				require.ErrorContains(t, err, "remove the bundle, run `fleet cluster prune CLUSTER --volume apps/data`, and deploy it again")
+				assert.Contains(t, shortcause.Of(err), `PersistentVolumeClaim "data" is retained`)
+				assert.True(t, IsRejected(err))
+				assertExpiry(t, d, withPending(guards, job), retained.volumes["data"], VolumeInUse, "")
+			}
+			w.breaks(nil)
+
+			require.NoError(t, d.Uninstall(t.Context(), guards, job.Name))
+			assertExpiry(t, d, guards, retained.volumes["data"], VolumeGone, "")
+			mustDeployWith(t, d, guards, raw(job.Name, changed)) // no claim becomes ready here
+			assert.NotEqual(t, retained.volumes["data"].UID, w.Object(claimKind, appNamespace, "data").GetUID())
 		})
 	}
 }

@@ -140,6 +140,8 @@ func (c *Client) update(info *resource.Info, previous []*unstructured.Unstructur
 	recreate := force || c.Recreate || c.RecreateClasses && idOf(info).GroupKind == priorityClass
 	replacement, err := c.updateInPlace(info, previous, adjust, recreate)
 	switch {
+	case c.conflictsWithRetained(info, err):
+		return retainedVolumeError(info, err)
 	case !isImmutable(err):
 		return failed("applying", info, err)
 	case recreate && adjust != nil:

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/rancher/fleet/pkg/kube/notfound"
 )
@@ -40,7 +41,7 @@ func inUse(format string, args ...any) verdict {
 
 // ExpireVolume returns the state of a retained volume and the reason for it. Unless checkOnly is set, it deletes an unused one.
 func (c *Client) ExpireVolume(v Volume, checkOnly bool) (VolumeState, string, error) {
-	if !v.IsConfig() && !slices.Contains([]string{claimKind.Kind, volumeKind.Kind, namespaceKind.Kind}, v.Kind) {
+	if !v.IsConfig() && !slices.Contains(volumeKinds, schema.GroupKind{Kind: v.Kind}) {
 		return "", "", fmt.Errorf("%.60q is not a kind that is retained", v.Kind)
 	}
 	if _, busy := c.identity.cluster.retaining.Load(v.UID); busy { // it is recorded, but may not be marked yet

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sirupsen/logrus"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -35,6 +36,7 @@ var (
 	volumeKind      = schema.GroupKind{Kind: "PersistentVolume"}
 	namespaceKind   = schema.GroupKind{Kind: "Namespace"}
 	statefulSetKind = schema.GroupKind{Group: appsv1.GroupName, Kind: "StatefulSet"}
+	volumeKinds     = []schema.GroupKind{claimKind, volumeKind, namespaceKind}
 )
 
 // Volume is a PersistentVolumeClaim, a PersistentVolume or a Namespace with a claim that is retained instead of deleted. It also
@@ -165,6 +167,30 @@ func (c *Client) endRetention(info *resource.Info, live metav1.Object) (*unstruc
 		"labels":          map[string]any{PruneLabel: nil},
 		"annotations":     retentionRemoval(live),
 	}})
+}
+
+// retainAgain reverts endRetention for a volume that could not be applied. No uninstall may find it, so it would never be listed
+// or deleted otherwise. Its retention starts again, because the failed revision's Pods may use it.
+func (c *Client) retainAgain(info *resource.Info, before metav1.Object) {
+	if c.Retention == nil || !slices.Contains(volumeKinds, idOf(info).GroupKind) {
+		return
+	}
+	live, err := c.get(info)
+	if live != nil && live.GetUID() == before.GetUID() && releaseOf(live) == releaseOf(before) {
+		s := &step{info: info, action: actionRetain, uid: live.GetUID(), version: live.GetResourceVersion(), heldClaims: heldClaimsOf(before)}
+		defer c.finishRetention([]*step{s})
+		if err = c.recordVolumes(s); err == nil {
+			err = c.markRetained(s)
+		}
+	}
+	if err != nil {
+		logrus.Warnf("%s stays, but is no longer retained: %v", describeInNamespace(info), err)
+	}
+}
+
+func releaseOf(live metav1.Object) Release {
+	namespace, name := Owner(live)
+	return Release{Namespace: namespace, Name: name}
 }
 
 // patch sends a JSON merge patch.

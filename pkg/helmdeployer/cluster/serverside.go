@@ -44,10 +44,15 @@ func (c *Client) applyExisting(info *resource.Info, ch change) (err error) {
 			return err
 		}
 	}
-	if isRetained(ch.live) {
-		if ch.live, err = c.endRetention(info, ch.live); err != nil {
+	if retained := ch.live; isRetained(retained) {
+		if ch.live, err = c.endRetention(info, retained); err != nil {
 			return err
 		}
+		defer func() {
+			if err != nil {
+				c.retainAgain(info, retained)
+			}
+		}()
 		if ch.desired.GetResourceVersion() != "" {
 			ch.desired.SetResourceVersion(ch.live.GetResourceVersion())
 		}
