@@ -30,7 +30,8 @@ func (op *operation) act(chosen decision, unlock func()) (deployed *release.Rele
 	defer op.keepFailedRevisions().deletePostponed()
 	before, err := op.snapshot()
 	if err == nil {
-		err = runSteps(op.excludeFromPruning, op.adoptLeftNamespaces, op.preparePodSecurity)
+		checkVolumes := func() error { return op.client.CheckReservedVolumes(op.rendered.Objects) }
+		err = runSteps(checkVolumes, op.excludeFromPruning, op.adoptLeftNamespaces, op.preparePodSecurity)
 	}
 	if err != nil {
 		return nil, op.classify(op.wrap(err), false)

@@ -14,6 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -175,6 +176,34 @@ func TestRetainedClaimThatCannotBeChangedStaysRetained(t *testing.T) {
 			assert.NotEqual(t, retained.volumes["data"].UID, w.Object(claimKind, appNamespace, "data").GetUID())
 		})
 	}
+}
+
+func TestNewClaimIsRefusedWhileItsVolumeIsReserved(t *testing.T) {
+	w := newWorld(t)
+	d := w.deployer()
+	guards, retained := retaining()
+	job := raw("app", "{apiVersion: v1, kind: PersistentVolume, metadata: {name: disk}}",
+		"{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: {volumeName: disk}}")
+	mustDeployWith(t, d, guards, job)
+	bound := w.Object("PersistentVolume", "", "disk")
+	uid := w.Object(claimKind, appNamespace, "data").GetUID()
+	require.NoError(t, unstructured.SetNestedStringMap(bound.Object, map[string]string{"namespace": appNamespace, "name": "data", "uid": string(uid)}, "spec", "claimRef"))
+	w.Put(bound)
+	require.NoError(t, d.Uninstall(t.Context(), guards, "app"))
+	mustDeployWith(t, d, guards, job) // the same claim is reused
+	require.NoError(t, d.Uninstall(t.Context(), guards, "app"))
+
+	moved := releasedIn("elsewhere", job)
+	_, err := d.Deploy(t.Context(), guards, moved)
+	require.ErrorContains(t, err, "reserved for the retained claim apps/data")
+	require.ErrorContains(t, err, "prune CLUSTER --volume apps/data --volume disk`")
+	assertExpiry(t, d, guards, retained.volumes["data"], VolumeGone, "")
+
+	_, err = d.Deploy(t.Context(), guards, moved)
+	require.ErrorContains(t, err, "reserved for the deleted claim apps/data")
+	require.ErrorContains(t, err, "prune CLUSTER --volume disk`")
+	assertExpiry(t, d, guards, retained.volumes["disk"], VolumeGone, "")
+	mustDeployWith(t, d, guards, moved)
 }
 
 func TestRetainedVolumesWaitWhileInUse(t *testing.T) {

@@ -1,14 +1,19 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"strings"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/cli-runtime/pkg/resource"
 
 	"github.com/rancher/fleet/pkg/common/lazyregexp"
 	"github.com/rancher/fleet/pkg/common/shortcause"
+	"github.com/rancher/fleet/pkg/helmdeployer/render"
 )
 
 // pruneAdvice says how to start without retained volumes. The agent deletes none that a bundle declares or a Pod mounts.
@@ -32,4 +37,46 @@ func retainedVolumeError(info *resource.Info, rejection error) error {
 	cause := fmt.Sprintf("%s is retained from an earlier deployment, and cannot be changed: declare it as it was; or, %s",
 		describe(info), pruneAdvice(path.Join(info.Namespace, info.Name)))
 	return shortcause.With(fmt.Errorf("%s: %w", cause, shorten(rejection)), cause)
+}
+
+// CheckReservedVolumes refuses a new claim that could never bind, because its PersistentVolume is reserved for a claim that was
+// dropped. Without a Pod, such a claim would count as ready.
+func (c *Client) CheckReservedVolumes(objects []*unstructured.Unstructured) error {
+	for _, object := range objects {
+		volumeName, _, _ := unstructured.NestedString(object.Object, "spec", "volumeName")
+		if id := IDOf(object); id.GroupKind == claimKind && volumeName != "" {
+			id.Namespace = cmp.Or(id.Namespace, c.release.Namespace)
+			if err := c.checkReservation(id, volumeName); ignoreForbidden(ignoreNotFound(err)) != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (c *Client) checkReservation(claim ObjectID, volumeName string) error {
+	core := c.agent().Kube.CoreV1()
+	if _, err := core.PersistentVolumeClaims(claim.Namespace).Get(c.ctx, claim.Name, metav1.GetOptions{}); !apierrors.IsNotFound(err) {
+		return err
+	}
+	volume, err := core.PersistentVolumes().Get(c.ctx, volumeName, metav1.GetOptions{})
+	if err != nil || volume.Spec.ClaimRef == nil || volume.Spec.ClaimRef.UID == "" {
+		return err
+	}
+	ref := volume.Spec.ClaimRef
+	holder, err := core.PersistentVolumeClaims(ref.Namespace).Get(c.ctx, ref.Name, metav1.GetOptions{})
+	if ignoreNotFound(err) != nil {
+		return err
+	}
+	name, isBound := ref.Namespace+"/"+ref.Name, err == nil && holder.UID == ref.UID
+	cause := fmt.Sprintf("PersistentVolumeClaim %q cannot bind, because PersistentVolume %q is reserved for", claim.Name, volumeName)
+	switch {
+	case !isBound && isRetained(volume):
+		return fmt.Errorf("%s the deleted claim %s: remove its spec.claimRef; or, %s", cause, name, pruneAdvice(volumeName))
+	case !isBound || !isRetained(holder):
+		return nil
+	case volume.Annotations[render.SetAnnotation] == "": // Fleet neither deletes nor recreates it
+		return fmt.Errorf("%s the retained claim %s: declare that claim instead, or use another volume", cause, name)
+	}
+	return fmt.Errorf("%s the retained claim %s: declare that claim instead; or, %s", cause, name, pruneAdvice(name, volumeName))
 }
