@@ -65,3 +65,22 @@ func TestPruningWithRestrictedPermissions(t *testing.T) {
 		})
 	}
 }
+
+func TestRestrictedAgentDeletesAClaimOnlyIfItCanCheckIt(t *testing.T) {
+	for _, test := range []struct {
+		claim, forbidden string
+		isKept           bool
+	}{{"data", "/statefulsets", false}, {"data-db-0", "/statefulsets", true}, {"data", "/pods", true}} {
+		w := newWorld(t)
+		d := w.deployer()
+		guards, retained := retaining()
+		mustDeployWith(t, d, guards, raw("app", "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: "+test.claim+"}}"))
+		w.forbidsReading(test.forbidden)
+		require.NoError(t, d.Uninstall(t.Context(), guards, "app"))
+		if test.isKept {
+			assertExpiry(t, d, guards, retained.volumes[test.claim], VolumeInUse, "add list on pods and statefulsets to agent.rules")
+			w.breaks(nil)
+		}
+		assertExpiry(t, d, guards, retained.volumes[test.claim], VolumeGone, "")
+	}
+}

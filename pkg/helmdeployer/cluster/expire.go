@@ -3,15 +3,16 @@ package cluster
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"helm.sh/helm/v3/pkg/kube"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/rancher/fleet/pkg/common/lazyregexp"
 	"github.com/rancher/fleet/pkg/kube/notfound"
 )
 
@@ -119,19 +120,39 @@ func (c *Client) checkVolume(live *unstructured.Unstructured) (found verdict, er
 }
 
 func (c *Client) checkClaim(namespace, name string) (verdict, error) {
+	found, err := c.checkStatefulSets(namespace, name)
+	if found.state == "" && err == nil {
+		found, err = c.checkMounts(namespace, name)
+	}
+	if apierrors.IsForbidden(err) {
+		return inUse("the agent cannot check whether it is in use: add list on pods and statefulsets to agent.rules"), nil
+	}
+	return found, err
+}
+
+// templatedClaim matches the name of a StatefulSet's claim, and captures the names of its template and of the StatefulSet.
+var templatedClaim = lazyregexp.New(`^(.+-.+)-\d+$`)
+
+func (c *Client) checkStatefulSets(namespace, claim string) (verdict, error) {
+	match := templatedClaim.FindStringSubmatch(claim)
+	if match == nil { // a restricted agent may lack the permission
+		return verdict{}, nil
+	}
 	sets, err := c.agent().Kube.AppsV1().StatefulSets(namespace).List(c.ctx, metav1.ListOptions{})
-	if ignoreNotFound(err) != nil {
-		return verdict{}, err
+	if err != nil {
+		return verdict{}, ignoreNotFound(err)
 	}
 	for _, set := range sets.Items {
 		for _, template := range set.Spec.VolumeClaimTemplates {
-			ordinal, matches := strings.CutPrefix(name, template.Name+"-"+set.Name+"-")
-			if _, err := strconv.Atoi(ordinal); matches && err == nil && set.DeletionTimestamp == nil {
+			if match[1] == template.Name+"-"+set.Name && set.DeletionTimestamp == nil {
 				return verdict{VolumeAdopted, fmt.Sprintf("StatefulSet %s uses it", set.Name)}, nil
 			}
 		}
 	}
-	var found verdict
+	return verdict{}, nil
+}
+
+func (c *Client) checkMounts(namespace, name string) (found verdict, err error) {
 	err = c.visitPods(namespace, "", func(pod *corev1.Pod) bool {
 		mounts := slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
 			return v.PersistentVolumeClaim != nil && v.PersistentVolumeClaim.ClaimName == name || v.Ephemeral != nil && pod.Name+"-"+v.Name == name
