@@ -36,13 +36,18 @@ func (d *Deployer) reportKept(ctx context.Context, client *cluster.Client, owner
 	for name, reason := range client.KeptNamespaces() {
 		message := fmt.Sprintf("Uninstalled bundle %s. %s", owner.BundleID, keptMessage(name, reason))
 		releaseLog(owner).Warn(message)
-		_, err := d.self.Kube.CoreV1().Events(name).Create(ctx, &corev1.Event{
+		event := &corev1.Event{
 			// A repeated uninstall adds no Event.
 			ObjectMeta:     metav1.ObjectMeta{Name: fmt.Sprintf("%s.%.8x", name, sha256.Sum256([]byte(message)))},
 			InvolvedObject: corev1.ObjectReference{APIVersion: "v1", Kind: "Namespace", Namespace: name, Name: name},
 			Source:         corev1.EventSource{Component: names.AgentDeployment},
 			Type:           corev1.EventTypeNormal, Reason: reasonNamespaceKept, Message: message, Count: 1, FirstTimestamp: now, LastTimestamp: now,
-		}, metav1.CreateOptions{})
+		}
+		_, err := d.self.Kube.CoreV1().Events(name).Create(ctx, event, metav1.CreateOptions{})
+		if apierrors.IsForbidden(err) { // a restricted agent may create Events only in its own namespace
+			event.InvolvedObject.Namespace = d.cfg.Namespace // the API server requires that it matches the Event's
+			_, err = d.self.Kube.CoreV1().Events(d.cfg.Namespace).Create(ctx, event, metav1.CreateOptions{})
+		}
 		if err != nil && !apierrors.IsAlreadyExists(err) {
 			releaseLog(owner).Debugf("Failed to create an Event in namespace %s: %v", name, err)
 		}

@@ -2,12 +2,17 @@ package helmdeployer
 
 import (
 	"context"
+	"io"
+	"net/http"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes/scheme"
+
+	"github.com/rancher/fleet/pkg/kube/kubetest"
 )
 
 func TestPruningWithRestrictedPermissions(t *testing.T) {
@@ -83,4 +88,32 @@ func TestRestrictedAgentDeletesAClaimOnlyIfItCanCheckIt(t *testing.T) {
 		}
 		assertExpiry(t, d, guards, retained.volumes[test.claim], VolumeGone, "")
 	}
+}
+
+func TestRestrictedAgentReportsAKeptNamespaceInItsOwn(t *testing.T) {
+	w := newNamespaceWorld(t)
+	w.deploy(declaring("web", "shop"))
+	var events []corev1.Event
+	w.breaks(func(rw http.ResponseWriter, r *http.Request) bool {
+		isEvent := isWrite(r) && onPath(r, "/events")
+		if isEvent && onPath(r, agentNamespace) {
+			body, err := io.ReadAll(r.Body)
+			assert.NoError(t, err)
+			var event corev1.Event
+			_, _, err = scheme.Codecs.UniversalDeserializer().Decode(body, nil, &event)
+			assert.NoError(t, err)
+			events = append(events, event)
+			rw.WriteHeader(http.StatusCreated)
+			return true
+		}
+		denied := isEvent || onPath(r, "/shop/services")
+		if denied {
+			kubetest.Fail(rw, http.StatusForbidden, metav1.StatusReasonForbidden, "forbidden")
+		}
+		return denied
+	})
+	w.uninstall("web")
+	require.Len(t, events, 1)
+	assert.Equal(t, corev1.ObjectReference{APIVersion: "v1", Kind: "Namespace", Namespace: agentNamespace, Name: "shop"}, events[0].InvolvedObject)
+	assert.Contains(t, events[0].Message, "it needs list on every namespaced kind: listing services")
 }

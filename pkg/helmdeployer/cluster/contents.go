@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -89,6 +90,9 @@ func (c *Client) observeContents(s *step) error {
 	found, err := c.findProtectedIn(s)
 	if s.facts.protectedContent = found; found == "" && err != nil {
 		s.facts.uncheckedContent = err.Error()
+		if s.facts.isNamespace && apierrors.IsForbidden(err) { // the error names only the first
+			s.facts.uncheckedContent = "it needs list on every namespaced kind: " + err.Error()
+		}
 	}
 	return c.ctx.Err()
 }
