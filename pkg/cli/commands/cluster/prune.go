@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -73,7 +74,7 @@ func pruneCluster(c *cli.Context) error {
 	if !c.Bool("yes") && !output.Confirm(c, fmt.Sprintf("Prune %s from cluster %s?", plan.selection(), o)) {
 		return errors.New("nothing was pruned: answer yes, or pass --yes")
 	}
-	if err := requestPrune(c.Context, h, cluster, ids); err != nil {
+	if err := requestPrune(c.Context, h, cluster, ids, true); err != nil {
 		return err
 	}
 	_, _ = fmt.Fprintln(c.App.ErrWriter, "Waiting for the agent, which receives the request with its next heartbeat.")
@@ -81,7 +82,7 @@ func pruneCluster(c *cli.Context) error {
 	// Withdraw the request after an interrupt too, so that it does not run unexpectedly later.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.Context), 15*time.Second)
 	defer cancel()
-	if err = errors.Join(err, requestPrune(ctx, h, cluster, nil)); err != nil {
+	if err = errors.Join(err, requestPrune(ctx, h, cluster, ids, false)); err != nil {
 		return fmt.Errorf("pruning cluster %s: %w", o, err)
 	}
 	_, err = fmt.Fprintf(c.App.ErrWriter, "Done: %s are no longer left over.\n", plan.selection())
@@ -95,8 +96,33 @@ func leftoversOf(c *fleet.Cluster) fleet.AgentLeftovers {
 	return *c.Status.Agent.Leftovers
 }
 
-func requestPrune(ctx context.Context, h *hub.Client, cluster *fleet.Cluster, ids []string) error {
-	return patchCluster(ctx, h, cluster, "spec.pruneReleases", map[string]any{"spec": map[string][]string{"pruneReleases": ids}}, nil)
+// requestPrune adds IDs to spec.pruneReleases, or withdraws them. It keeps those of other commands, which may be waiting too.
+func requestPrune(ctx context.Context, h *hub.Client, cluster *fleet.Cluster, ids []string, add bool) error {
+	spec := map[string][]string{}
+	merge := func(now *fleet.Cluster) error {
+		requested := slices.DeleteFunc(slices.Clone(now.Spec.PruneReleases), func(id string) bool {
+			return slices.Contains(ids, id) || add && isObsolete(now.Status.Agent.Leftovers, id)
+		})
+		if add {
+			requested = append(requested, ids...)
+		}
+		if len(requested) > maxPruneIDs {
+			return fmt.Errorf("at most %d releases and volumes can be pruned at a time: wait for the others in spec.pruneReleases", maxPruneIDs)
+		}
+		spec["pruneReleases"] = append([]string(nil), requested...) // null removes the field
+		return nil
+	}
+	if err := merge(cluster); err != nil {
+		return err
+	}
+	return patchCluster(ctx, h, cluster, "spec.pruneReleases", map[string]any{"spec": spec}, merge)
+}
+
+// isObsolete reports whether the agent no longer lists an ID. A command that was killed does not withdraw its request.
+func isObsolete(listed *fleet.AgentLeftovers, id string) bool {
+	return listed != nil &&
+		!slices.ContainsFunc(listed.Releases, func(r fleet.LeftoverRelease) bool { return r.ID == id || r.SkipHooksID == id }) &&
+		!slices.ContainsFunc(listed.Volumes, func(v fleet.RetainedVolume) bool { return v.ID == id })
 }
 
 // awaitPrune waits until each requested release and volume is no longer listed, or has failed.

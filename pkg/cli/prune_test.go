@@ -1,0 +1,57 @@
+package cli
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/assert"
+	corev1 "k8s.io/api/core/v1"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/kube/bubbletest"
+)
+
+// hubWithVolumes has the connected cluster edge, which retains the claim data in each namespace. That is also the claim's ID.
+func hubWithVolumes(t *testing.T, namespaces ...string) *testHub {
+	h := newTestHub(t, "")
+	h.put("Cluster", aCluster("fleet-default", "edge", func(c *fleet.Cluster) {
+		for _, kind := range []string{fleet.ClusterConditionRegistered, fleet.ClusterConditionAgentConnected} {
+			c.Status.Conditions = append(c.Status.Conditions, conditionNow(kind, corev1.ConditionTrue, "", ""))
+		}
+	}))
+	h.retains("", namespaces...)
+	return h
+}
+
+func (h *testHub) edge() *fleet.Cluster {
+	return stored[fleet.Cluster](h, "Cluster", "fleet-default", "edge")
+}
+
+func (h *testHub) retains(problem string, namespaces ...string) {
+	c, leftovers := h.edge(), &fleet.AgentLeftovers{VolumeCount: len(namespaces)}
+	for _, namespace := range namespaces {
+		leftovers.Volumes = append(leftovers.Volumes, fleet.RetainedVolume{ID: namespace, Kind: "PersistentVolumeClaim", Namespace: namespace, Name: "data", Error: problem})
+	}
+	c.Status.Agent.Leftovers = leftovers
+	h.put("Cluster", c)
+}
+
+func TestConcurrentPrunesKeepEachOthersRequests(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		h := hubWithVolumes(t, "a", "b")
+		c := h.edge()
+		c.Spec.PruneReleases = []string{"obsolete"}
+		h.put("Cluster", c)
+		first, second := startCommand(t, "cluster prune edge --volume a/data --yes"), startCommand(t, "cluster prune edge --volume b/data --yes")
+		synctest.Wait()
+		assert.Equal(t, []string{"a", "b"}, slices.Sorted(slices.Values(h.edge().Spec.PruneReleases)))
+
+		h.retains("", "a")
+		second.await("Done")
+		assert.Equal(t, []string{"a"}, h.edge().Spec.PruneReleases)
+		h.retains("")
+		first.await("Done")
+		assert.Empty(t, h.edge().Spec.PruneReleases)
+	})
+}
