@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	corev1 "k8s.io/api/core/v1"
@@ -52,6 +53,41 @@ func TestConcurrentPrunesKeepEachOthersRequests(t *testing.T) {
 		assert.Equal(t, []string{"a"}, h.edge().Spec.PruneReleases)
 		h.retains("")
 		first.await("Done")
+		assert.Empty(t, h.edge().Spec.PruneReleases)
+	})
+}
+
+func TestPruneWaitsForAnUninstallThatHasJustBegun(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		h := hubWithVolumes(t)
+		command := startCommand(t, "cluster prune edge --volume shop/data --yes")
+		command.await("to list the volumes")
+		h.retains("", "shop")
+		command.await("next heartbeat")
+		h.retains("it is mounted by Pod shop/web", "shop")
+		synctest.Sleep(30 * time.Second)
+		h.retains("")
+		command.await("Done")
+		assert.Zero(t, command.interrupt())
+	})
+}
+
+func TestPruneGivesUpOnAVolume(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		h, start := hubWithVolumes(t, "shop-1"), time.Now()
+		for _, flag := range []string{"--dry-run", "--yes"} {
+			out := commandOutput(t, 1, "cluster prune edge --volume shop-2/data "+flag)
+			assert.Contains(t, out, "is not a retained volume")
+			assert.NotContains(t, out, "shop-1")
+		}
+		assert.Less(t, time.Since(start), 90*time.Second)
+		assert.Empty(t, h.Writes())
+
+		command := startCommand(t, "cluster prune edge --volume shop-1/data --yes")
+		command.await("next heartbeat")
+		h.retains("it is mounted by Pod shop-1/web", "shop-1")
+		synctest.Sleep(90 * time.Second)
+		command.await("volume shop-1/data: it is mounted")
 		assert.Empty(t, h.edge().Spec.PruneReleases)
 	})
 }

@@ -16,6 +16,9 @@ import (
 	"github.com/rancher/fleet/pkg/registration"
 )
 
+// uninstallDelay is how long an uninstall may take to be reported, and its Pods to terminate. A slower one is listed as a leftover.
+const uninstallDelay = time.Minute
+
 func clusterPruneCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "prune",
@@ -56,7 +59,13 @@ func pruneCluster(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	plan, err := planPrune(leftoversOf(cluster), pruneSelection{c.StringSlice("release"), c.StringSlice("volume"), c.Bool("skip-hooks")})
+	selection := pruneSelection{c.StringSlice("release"), c.StringSlice("volume"), c.Bool("skip-hooks")}
+	if !c.Bool(flags.DryRun) {
+		if cluster, err = awaitRetained(c, h, cluster, selection); err != nil {
+			return err
+		}
+	}
+	plan, err := planPrune(leftoversOf(cluster), selection)
 	if err != nil {
 		return fmt.Errorf("cluster %s: %w", o, err)
 	}
@@ -64,12 +73,8 @@ func pruneCluster(c *cli.Context) error {
 	if err := output.Print(c, plan, plan.print); err != nil || len(ids) == 0 || c.Bool(flags.DryRun) {
 		return err
 	}
-	state, _ := registration.StateOf(cluster)
-	if state == registration.StateConnected && registration.IsReconnecting(cluster) {
-		state = registration.ReasonReconnecting
-	}
-	if state != registration.StateConnected {
-		return fmt.Errorf("cluster %s is %s, and pruning needs a connected agent: see `fleet cluster explain`", o, state)
+	if err := checkConnected(cluster); err != nil {
+		return err
 	}
 	if !c.Bool("yes") && !output.Confirm(c, fmt.Sprintf("Prune %s from cluster %s?", plan.selection(), o)) {
 		return errors.New("nothing was pruned: answer yes, or pass --yes")
@@ -87,6 +92,60 @@ func pruneCluster(c *cli.Context) error {
 	}
 	_, err = fmt.Fprintf(c.App.ErrWriter, "Done: %s are no longer left over.\n", plan.selection())
 	return err
+}
+
+func checkConnected(cluster *fleet.Cluster) error {
+	state, _ := registration.StateOf(cluster)
+	if state == registration.StateConnected && registration.IsReconnecting(cluster) {
+		state = registration.ReasonReconnecting
+	}
+	if state != registration.StateConnected {
+		return fmt.Errorf("cluster %s is %s, and pruning needs a connected agent: see `fleet cluster explain`", hub.RefOf(cluster), state)
+	}
+	return nil
+}
+
+// awaitRetained returns the Cluster once it lists the selected volumes, or when no uninstall can add them any more. Deleting a
+// bundle does not wait for the agent.
+func awaitRetained(c *cli.Context, h *hub.Client, cluster *fleet.Cluster, selection pruneSelection) (*fleet.Cluster, error) {
+	isListed := func() bool {
+		_, err := planPrune(leftoversOf(cluster), selection)
+		return !errors.Is(err, errNotRetained)
+	}
+	if isListed() {
+		return cluster, nil
+	}
+	if err := checkConnected(cluster); err != nil {
+		return nil, err
+	}
+	output.Note(c, "Waiting for the agent to list the volumes as retained.")
+	lastBusy := time.Now()
+	err := h.Poll(c.Context, c.Duration(flags.Timeout), func(ctx context.Context) (bool, error) {
+		now, err := reloadCluster(ctx, h, cluster)
+		if err != nil {
+			return false, err
+		}
+		if cluster = now; slices.ContainsFunc(leftoversOf(now).Releases, isUninstalling) {
+			lastBusy = time.Now()
+		}
+		return isListed() || time.Since(lastBusy) > uninstallDelay, nil
+	})
+	if errors.Is(err, context.DeadlineExceeded) { // the plan names the missing volume
+		err = nil
+	}
+	return cluster, err
+}
+
+func isUninstalling(r fleet.LeftoverRelease) bool {
+	return r.Reason == fleet.LeftoverReasonUninstallFailed || r.Reason == fleet.LeftoverReasonWaitingForDependents
+}
+
+func reloadCluster(ctx context.Context, h *hub.Client, cluster *fleet.Cluster) (*fleet.Cluster, error) {
+	now, err := hub.Get[fleet.Cluster](ctx, h, hub.Clusters, hub.RefOf(cluster))
+	if err == nil && now.UID != cluster.UID {
+		return nil, errors.New("the Cluster was deleted and recreated")
+	}
+	return now, err
 }
 
 func leftoversOf(c *fleet.Cluster) fleet.AgentLeftovers {
@@ -128,20 +187,20 @@ func isObsolete(listed *fleet.AgentLeftovers, id string) bool {
 // awaitPrune waits until each requested release and volume is no longer listed, or has failed.
 func awaitPrune(c *cli.Context, h *hub.Client, cluster *fleet.Cluster, ids []string) error {
 	var problems error
+	lastPending := time.Now()
 	err := h.Poll(c.Context, c.Duration(flags.Timeout), func(ctx context.Context) (done bool, _ error) {
-		now, err := hub.Get[fleet.Cluster](ctx, h, hub.Clusters, hub.RefOf(cluster))
-		switch {
-		case err != nil:
+		now, err := reloadCluster(ctx, h, cluster)
+		if err != nil || now.Status.Agent.Leftovers == nil { // a restarted agent has not listed its releases yet
 			return false, err
-		case now.UID != cluster.UID:
-			return false, errors.New("the Cluster was deleted and recreated")
-		case now.Status.Agent.Leftovers == nil:
-			return false, nil // a restarted agent has not listed its releases yet
 		}
 		releasesDone, releaseProblems := pruneProgress(leftoversOf(cluster).Releases, leftoversOf(now).Releases, ids)
 		volumesDone, volumeProblems := volumeProgress(leftoversOf(cluster).Volumes, leftoversOf(now).Volumes, ids)
 		problems = errors.Join(releaseProblems, volumeProblems)
-		return releasesDone && volumesDone, nil
+		if !volumesDone {
+			lastPending = time.Now()
+		}
+		// The agent retries a volume, which a terminating Pod may still mount.
+		return releasesDone && volumesDone && (volumeProblems == nil || time.Since(lastPending) > uninstallDelay), nil
 	})
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = fmt.Errorf("timed out after %s; an uninstall that has started continues", c.Duration(flags.Timeout))

@@ -16,6 +16,8 @@ import (
 // maxPruneIDs is the limit of spec.pruneReleases.
 const maxPruneIDs = 50
 
+var errNotRetained = errors.New("is not a retained volume")
+
 // pruneSelection holds the flags that select what to prune.
 type pruneSelection struct {
 	releases, volumes []string
@@ -105,12 +107,12 @@ func (p prunePlan) selectVolume(name string) error {
 		}
 		match = row
 	}
-	if match == nil {
-		var known []string
-		for _, row := range p.Volumes {
-			known = append(known, volumeName(row.RetainedVolume))
+	if match == nil { // no name is suggested, because a similar one has another application's data
+		err := fmt.Errorf("--volume %q %w: check the name, and that its bundle was uninstalled", name, errNotRetained)
+		if p.VolumeCount > len(p.Volumes) {
+			err = fmt.Errorf("%w; only the %d volumes that expire first can be pruned, so delete another one with kubectl", err, len(p.Volumes))
 		}
-		return fmt.Errorf("--volume %q is not a retained volume: use a name that --dry-run lists%s", name, suggest.Suffix(name, known))
+		return err
 	}
 	if match.isConfig() {
 		return fmt.Errorf("--volume %q is a %s, which the agent deletes as soon as no Pod uses it%s", name, match.Kind, match.reason())
