@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"helm.sh/helm/v3/pkg/engine"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
@@ -33,6 +35,35 @@ func TestAgentChartHidesProxyPasswords(t *testing.T) {
 		assert.Contains(t, find[*appsv1.Deployment](t, r, names.DefaultSystemNamespace, names.AgentDeployment).Spec.Template.Spec.Containers[0].Env, want)
 		assert.NotContains(t, r.text(t), "hunter2")
 	}
+}
+
+// The agent's bundle writes a proxy as the Cluster has it, and a variable with both forms is invalid.
+func TestAgentChartClearsTheOtherFormOfAProxy(t *testing.T) {
+	for proxy, want := range map[string]string{
+		"http://shop:hunter2@proxy": `name: HTTPS_PROXY\s+value: ""\s+valueFrom:`,
+		"http://proxy":              `name: HTTPS_PROXY\s+value: http://proxy\s+valueFrom: null`,
+	} {
+		chart, input, err := agent("proxy: " + proxy).input()
+		require.NoError(t, err)
+		files, err := engine.Render(chart, input)
+		require.NoError(t, err)
+		assert.Regexp(t, want, files["fleet-agent/templates/deployment.yaml"])
+		assert.NotContains(t, files["fleet-agent/templates/configmap.yaml"], "null")
+	}
+}
+
+func TestAgentChartKeepsAReferenceThatHelm4CannotRemove(t *testing.T) {
+	deployment := func(r rendered) *appsv1.Deployment {
+		return find[*appsv1.Deployment](t, r, names.DefaultSystemNamespace, names.AgentDeployment)
+	}
+	live := deployment(agent("proxy: http://shop:hunter2@proxy").mustRender(t))
+	upgrade := agent("proxy: http://other").withLive(live)
+	assert.Contains(t, deployment(upgrade.mustRender(t)).Spec.Template.Spec.Containers[0].Env, corev1.EnvVar{Name: "HTTPS_PROXY", Value: "http://other"})
+
+	upgrade.helm = "v4.2.0"
+	r := upgrade.mustRender(t)
+	assert.Equal(t, live.Spec.Template.Spec.Containers[0].Env, deployment(r).Spec.Template.Spec.Containers[0].Env)
+	assert.Equal(t, "http://other", string(find[*corev1.Secret](t, r, names.DefaultSystemNamespace, "fleet-agent-proxy").Data["HTTPS_PROXY"]))
 }
 
 func TestAgentTrustsTheSystemsRootsBesideItsCAOnlyOnRequest(t *testing.T) {

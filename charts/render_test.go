@@ -54,6 +54,8 @@ type install struct {
 	without []string
 	// kubernetes is the version that "helm template" is told, where no cluster is asked.
 	kubernetes string
+	// helm is the version of Helm, if it is not the library's.
+	helm string
 }
 
 func hub(values string) install {
@@ -114,6 +116,9 @@ var compileSchema = memoize(func(text []byte) (*jsonschema.Schema, error) {
 // capabilities are what Helm finds out of a cluster, as far as the charts ask for it.
 func (i install) capabilities() *chartutil.Capabilities {
 	found := chartutil.DefaultCapabilities.Copy()
+	if i.helm != "" {
+		found.HelmVersion.Version = i.helm
+	}
 	if i.kubernetes != "" {
 		found.KubeVersion.Version = i.kubernetes
 		return found

@@ -5,6 +5,14 @@ applied on the server's side. */}}
 {{- $replaced := list -}}
 {{- range $given -}}
 {{- $replaced = append $replaced .name -}}
+{{- /* The agent's bundle may have written a proxy in the other form, which Helm removes only if the manifest clears it. */ -}}
+{{- if include "fleet-agent.isProxy" .name -}}
+{{- if .valueFrom -}}
+{{- $_ := set . "value" (default "" .value) -}}
+{{- else -}}
+{{- $_ := set . "valueFrom" nil -}}
+{{- end -}}
+{{- end -}}
 {{- end -}}
 {{- $env := list -}}
 {{- range (include "fleet-agent.ownEnv" . | fromYamlArray) -}}
@@ -59,15 +67,31 @@ applied on the server's side. */}}
 {{- toYaml $env -}}
 {{- end -}}
 
+{{/* Not empty for the name of a variable with a proxy's URL. */}}
+{{- define "fleet-agent.isProxy" -}}
+{{- if has (upper .) (list "HTTP_PROXY" "HTTPS_PROXY" "ALL_PROXY") }}true{{ end -}}
+{{- end -}}
+
 {{/* The proxy URLs with a password, by variable, as JSON. One that refers to another variable must stay in the Pod to be expanded,
-and one that the Cluster sets stays as it is there. */}}
+and one that the Cluster sets stays as it is there. Helm 4 cannot remove a reference that the agent's bundle wrote, so there a URL
+without a password is included too if it replaces one. */}}
 {{- define "fleet-agent.proxyURLs" -}}
+{{- $referenced := list -}}
+{{- if regexMatch "^v[4-9]" .Capabilities.HelmVersion.Version -}}
+{{- range dig "spec" "template" "spec" "containers" list (lookup "apps/v1" "Deployment" .Release.Namespace "fleet-agent") -}}
+{{- range .env -}}
+{{- if (.valueFrom).secretKeyRef -}}
+{{- $referenced = append $referenced .name -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
 {{- $ofCluster := splitList "," (default "" ((.Values.internal).defaults).extraEnv) -}}
 {{- $urls := dict -}}
 {{- range include "fleet-agent.plainEnv" . | fromYamlArray -}}
 {{- $url := toString (default "" .value) -}}
-{{- $isProxy := has (upper .name) (list "HTTP_PROXY" "HTTPS_PROXY" "ALL_PROXY") -}}
-{{- if and $isProxy (contains "@" $url) (not (contains "$(" $url)) (not (has .name $ofCluster)) -}}
+{{- $needsSecret := or (contains "@" $url) (and $url (has .name $referenced)) -}}
+{{- if and (include "fleet-agent.isProxy" .name) $needsSecret (not (contains "$(" $url)) (not (has .name $ofCluster)) -}}
 {{- $_ := set $urls .name (replace "$$" "$" $url) -}}
 {{- end -}}
 {{- end -}}
