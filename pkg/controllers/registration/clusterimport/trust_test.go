@@ -106,3 +106,36 @@ func TestTheProxysPasswordMovesWithTheAgent(t *testing.T) {
 
 	assert.Equal(t, d.Object("Secret", system, agentoptions.ProxySecret).Object["data"], d.Object("Secret", "agents", agentoptions.ProxySecret).Object["data"])
 }
+
+func TestAnImportWaitsForTheProxysPassword(t *testing.T) {
+	variables, data := agentoptions.HideProxyPasswords([]corev1.EnvVar{{Name: "HTTPS_PROXY", Value: "http://shop:hunter2@proxy"}})
+	for name, remedy := range map[string]func(*hub, *downstream){
+		"on the hub": func(h *hub, _ *downstream) {
+			secret := h.secrets.Live(workspace, h.cluster().Spec.KubeConfigSecret).DeepCopy()
+			secret.Data["agentProxy.HTTPS_PROXY"] = data["HTTPS_PROXY"]
+			_, err := h.secrets.Update(secret)
+			assert.NoError(t, err)
+		},
+		"downstream": func(_ *hub, d *downstream) {
+			d.Put(&corev1.Secret{
+				TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"}, ObjectMeta: metav1.ObjectMeta{Namespace: system, Name: agentoptions.ProxySecret}, Data: data,
+			})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h, d := importing(t)
+			h.change(t, func(c *fleet.Cluster) { c.Spec.AgentEnvVars = variables })
+			h.work1(t)
+			h.answerToken(t)
+
+			assert.Error(t, h.reconcile(t.Context(), key))
+			assert.Contains(t, h.imported(t).Message, "or as key agentProxy.HTTPS_PROXY of secret "+workspace+"/kubeconfig on the hub")
+			assert.Nil(t, d.Object("Deployment", system, names.AgentDeployment))
+
+			remedy(h, d)
+			h.work1(t)
+			assert.NotNil(t, d.Object("Deployment", system, names.AgentDeployment))
+			assert.NotNil(t, d.Object("Secret", system, agentoptions.ProxySecret))
+		})
+	}
+}

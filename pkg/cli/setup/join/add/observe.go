@@ -97,7 +97,7 @@ func (in *Observed) observeHubAccess(ctx context.Context) (err error) {
 	if in.permanentToken, err = reviewPermanentToken(ctx, in.State); err != nil {
 		return fmt.Errorf("reading the hub's token in context %s: %w", in.Context, err)
 	}
-	if in.storedProxy, err = settings.ReadProxySecret(ctx, in.State); err != nil {
+	if in.storedProxy, err = settings.ReadProxySecret(ctx, in.Downstream, in.AgentNamespace()); err != nil {
 		return err
 	}
 	if in.isFirstImport() {

@@ -53,6 +53,9 @@ func planImport(p *Plan, in Observed) (err error) {
 	}
 	input := settings.InputFor(in.State, settings.Import, in.options.AgentValues, in.options.Labels)
 	input.StoredProxy = in.storedProxy
+	if in.kubeconfig != nil {
+		input.KubeconfigData = in.kubeconfig.Data
+	}
 	if isFirstImport {
 		input.Cluster = firstImportCluster(in)
 	}

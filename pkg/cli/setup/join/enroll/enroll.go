@@ -216,6 +216,10 @@ func (f *clusterFile) resolve(flags map[string]any, render renderer) (err error)
 	for _, field := range f.settings.Conflicts {
 		f.warnings = append(f.warnings, "the Cluster already sets "+field+", which overrides the given value after the join.")
 	}
+	if f.settings.InstallError == nil && settings.LacksProxyURL(f.settings.Agent, nil) {
+		f.warnings = append(f.warnings, "the file lacks the proxy's password, which the hub does not store. "+
+			"If the machine is new or its agent's namespace was deleted, enroll it again with --set proxy=URL.")
+	}
 	return f.settings.InstallError
 }
 

@@ -66,7 +66,11 @@ func (i *Installer) keepSettings(ctx context.Context, way settings.Way) error {
 	if way == settings.FileReconnect && running.LacksRules(i.Values) {
 		return i.unappliedRulesError()
 	}
-	result, err := settings.Resolve(settings.Input{Way: way, File: i.Values, Running: running})
+	proxy, err := settings.ReadProxySecret(ctx, i.client, i.Namespace)
+	if err != nil {
+		return err
+	}
+	result, err := settings.Resolve(settings.Input{Way: way, File: i.Values, AgentNamespace: i.Namespace, Running: running, StoredProxy: proxy})
 	if err != nil {
 		return err
 	}

@@ -47,7 +47,7 @@ func InputFor(s *target.State, way Way, flags map[string]any, labels map[string]
 // Observe reads what Resolve needs for a way to join. It writes nothing.
 func Observe(ctx context.Context, s *target.State, way Way, flags map[string]any, labels map[string]string) (in Input, err error) {
 	in = InputFor(s, way, flags, labels)
-	if in.StoredProxy, err = ReadProxySecret(ctx, s); err != nil {
+	if in.StoredProxy, err = ReadProxySecret(ctx, s.Downstream, in.AgentNamespace); err != nil {
 		return Input{}, err
 	}
 	isUninstalledFirst := way == FirstJoin && s.ReplacesAgent()

@@ -10,19 +10,21 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/rancher/fleet/pkg/cli/setup/join/target"
+	"github.com/rancher/fleet/pkg/cli/setup/join/agentchart"
 	"github.com/rancher/fleet/pkg/cli/setup/join/valuepath"
 	"github.com/rancher/fleet/pkg/kube"
+	"github.com/rancher/fleet/pkg/kube/userclient"
+	"github.com/rancher/fleet/pkg/registration"
 	"github.com/rancher/fleet/pkg/registration/agentoptions"
 )
 
 // This file is for proxy URLs with a password. Settings only refer to those, so their digests do not show a new password.
 
 // ReadProxySecret returns the data of the agent's agentoptions.ProxySecret, or nil.
-func ReadProxySecret(ctx context.Context, s *target.State) (map[string][]byte, error) {
-	secret, err := kube.Optional(s.Downstream.CoreV1().Secrets(s.AgentNamespace()).Get(ctx, agentoptions.ProxySecret, metav1.GetOptions{}))
+func ReadProxySecret(ctx context.Context, client *userclient.Client, namespace string) (map[string][]byte, error) {
+	secret, err := kube.Optional(client.CoreV1().Secrets(namespace).Get(ctx, agentoptions.ProxySecret, metav1.GetOptions{}))
 	if err != nil {
-		return nil, fmt.Errorf("reading the agent's proxy in context %s: %w", s.Context, err)
+		return nil, fmt.Errorf("reading the agent's Secret %s/%s: %w", namespace, agentoptions.ProxySecret, err)
 	}
 	if secret == nil {
 		return nil, nil
@@ -49,14 +51,36 @@ func (r *resolution) checkProxy() error {
 		mayHaveIt := r.in.StoredProxy[name] != nil || (r.in.Way == EnrollmentFile && !r.in.Replace)
 		switch {
 		case wanted == nil && !mayHaveIt && r.InstallError == nil:
-			r.InstallError = fmt.Errorf("the proxy of Cluster %s has a password, which the hub does not store: "+
-				"pass it again with --set proxy=URL, or remove the proxy with --set proxy=null", r.in.Key())
+			r.InstallError = r.in.missingProxyError()
 		case wanted != nil && !bytes.Equal(current, wanted) && isSetBy(r.in.Flags, agentoptions.EnvVar(name)):
 			r.FlagsChangeAgent = true
 			r.noteChangedProxy(agentoptions.EnvVar(name))
 		}
 	}
 	return nil
+}
+
+func (in Input) missingProxyError() error {
+	return fmt.Errorf("the proxy of Cluster %s has a password, which the hub does not store: "+
+		"pass it again with --set proxy=URL, or remove the proxy with --set proxy=null", in.Key())
+}
+
+// LacksProxyURL reports whether an agent refers to a proxy URL that is neither in its values nor stored. Its Pod could not start.
+func LacksProxyURL(agent agentchart.Rendered, stored map[string][]byte) bool {
+	return slices.ContainsFunc(agentoptions.ProxyKeys(AgentContainer(agent.Deployment).Env), func(name string) bool {
+		return agent.ProxySecret[name] == nil && stored[name] == nil
+	})
+}
+
+// checkFileProxy is checkProxy on the machine, of which the hub knew nothing when it wrote the file.
+func (r *resolution) checkFileProxy() error {
+	agent, err := r.in.render(r.values)
+	if err != nil || !LacksProxyURL(agent, r.in.StoredProxy) {
+		return err
+	}
+	return fmt.Errorf("the agent's proxy has a password, which is neither in this file nor in Secret %s/%s: "+
+		"apply a new file from `fleet cluster enroll %s -n %s --dir DIR --set proxy=URL`", r.in.AgentNamespace, agentoptions.ProxySecret,
+		valuepath.Text(r.values, agentchart.ClusterNameValue), valuepath.Text(r.values, registration.KeyClusterNamespace))
 }
 
 func (r *resolution) noteChangedProxy(setting string) {
@@ -78,9 +102,15 @@ func (in Input) currentProxyURL(name string) []byte {
 	return in.StoredProxy[name]
 }
 
-// checkImportedProxy asks the hub for a new Pod if only the password changes.
+// checkImportedProxy fails if the password is nowhere, and asks the hub for a new Pod if only the password changes.
 func (r *resolution) checkImportedProxy() error {
 	r.ProxySecret = r.Agent.ProxySecret
+	adopted, _ := agentoptions.Of(r.Cluster) // the hub reports an invalid annotation
+	for _, name := range agentoptions.ProxyKeys(slices.Concat(r.Cluster.Spec.AgentEnvVars, adopted.ExtraEnvVars)) {
+		if r.ProxySecret[name] == nil && r.in.StoredProxy[name] == nil && r.in.KubeconfigData[agentoptions.ProxyKeyPrefix+name] == nil {
+			return r.in.missingProxyError()
+		}
+	}
 	for _, name := range slices.Sorted(maps.Keys(r.ProxySecret)) {
 		if stored := r.in.StoredProxy[name]; stored != nil && !bytes.Equal(stored, r.ProxySecret[name]) {
 			r.FlagsChangeAgent = true

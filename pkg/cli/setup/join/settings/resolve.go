@@ -60,10 +60,12 @@ type Input struct {
 	Running Running
 	// StoredProxy is the data of the machine's agentoptions.ProxySecret.
 	StoredProxy map[string][]byte
+	// KubeconfigData is that of the Cluster's kubeconfig Secret, from which an Import also gets the proxy.
+	KubeconfigData map[string][]byte
 	// Flags are the user's values of the agent's chart, and Labels those for the Cluster.
 	Flags  map[string]any
 	Labels map[string]string
-	// File has the values of an enrollment file. FileInstall and FileReconnect read only this and Running.
+	// File has the values of an enrollment file. FileInstall and FileReconnect read only this and what is on the machine.
 	File map[string]any
 	// Render replaces agentchart.Render, so that a caller with many Clusters can cache its results.
 	Render func(values map[string]any) (agentchart.Rendered, error)
@@ -159,7 +161,7 @@ func Resolve(in Input) (Result, error) {
 	case EnrollmentFile:
 		steps = []func() error{r.layer, r.record, r.checkFlags, r.checkProxy}
 	case FileInstall:
-		steps = []func() error{r.keepHelmChanges}
+		steps = []func() error{r.keepHelmChanges, r.checkFileProxy}
 	case FileReconnect:
 		steps = []func() error{r.reportAllButHubs}
 	}
