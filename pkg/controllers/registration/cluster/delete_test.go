@@ -347,9 +347,15 @@ func TestWhoIsToKeepKeeps(t *testing.T) {
 		// said is in what is told of what stayed, empty where nothing is.
 		said string
 	}{
-		"keep":          {func(t *testing.T, h *hub) { h.report(t, func(c *fleet.Cluster) { c.Spec.OnDelete = "keep" }) }, ""},
-		"default":       {func(t *testing.T, h *hub) { h.report(t, func(c *fleet.Cluster) { c.Spec.OnDelete = "" }) }, ""},
-		"revoked":       {func(t *testing.T, h *hub) { h.report(t, func(c *fleet.Cluster) { c.Spec.Revoked = true }) }, ""},
+		"keep":    {func(t *testing.T, h *hub) { h.report(t, func(c *fleet.Cluster) { c.Spec.OnDelete = "keep" }) }, ""},
+		"default": {func(t *testing.T, h *hub) { h.report(t, func(c *fleet.Cluster) { c.Spec.OnDelete = "" }) }, ""},
+		"revoked": {func(t *testing.T, h *hub) { h.report(t, func(c *fleet.Cluster) { c.Spec.Revoked = true }) }, "a revoked cluster"},
+		"revoked with keep": {func(t *testing.T, h *hub) {
+			h.report(t, func(c *fleet.Cluster) { c.Spec.Revoked, c.Spec.OnDelete = true, "keep" })
+		}, ""},
+		"revoked without bundles": {func(t *testing.T, h *hub) {
+			h.report(t, func(c *fleet.Cluster) { c.Spec.Revoked, c.Status.Agent.Bundles.Count = true, 0 })
+		}, ""},
 		"never granted": {func(_ *testing.T, h *hub) { h.registrations.Add(request("request-1")) }, "no access"},
 		"no account": {func(t *testing.T, h *hub) {
 			h.report(t, said(-time.Hour, 2))

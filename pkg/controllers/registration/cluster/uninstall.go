@@ -16,10 +16,12 @@ import (
 	"github.com/rancher/fleet/pkg/bundle/deployment"
 	"github.com/rancher/fleet/pkg/bundle/handoff"
 	"github.com/rancher/fleet/pkg/common/conditions"
+	"github.com/rancher/fleet/pkg/common/config"
 	"github.com/rancher/fleet/pkg/common/names"
 	"github.com/rancher/fleet/pkg/common/safetext"
 	"github.com/rancher/fleet/pkg/kube"
 	"github.com/rancher/fleet/pkg/registration"
+	"github.com/rancher/fleet/pkg/registration/retained"
 	removals "github.com/rancher/fleet/pkg/rollout/removal"
 )
 
@@ -31,8 +33,8 @@ const debounceInterval = 500 * time.Millisecond
 
 // removeBundles performs the next step of onDelete: remove.
 func (h *handler) removeBundles(cluster *fleet.Cluster) (removalStep, error) {
-	if !registration.Removes(cluster, h.Config.Get().ClusterOnDelete) {
-		return removalStep{done: true}, nil
+	if configured := h.Config.Get().ClusterOnDelete; !registration.Removes(cluster, configured) {
+		return removalStep{done: true, incomplete: leftByRevocation(cluster, configured)}, nil
 	}
 	in, err := h.observeRemoval(cluster)
 	if err != nil {
@@ -43,6 +45,17 @@ func (h *handler) removeBundles(cluster *fleet.Cluster) (removalStep, error) {
 		return step, nil
 	}
 	return step, h.applyRemoval(cluster, step)
+}
+
+// leftByRevocation is empty unless a revocation keeps onDelete: remove from uninstalling what the cluster may still run.
+func leftByRevocation(cluster *fleet.Cluster, configured string) string {
+	agent := cluster.Status.Agent
+	hasNoBundles := agent.Bundles == nil && agent.LastSeen.IsZero() || agent.Bundles != nil && agent.Bundles.Count == 0
+	if hasNoBundles || !retained.Revoked(cluster) || retained.OnDelete(cluster, configured) != config.OnDeleteRemove {
+		return ""
+	}
+	return "the bundles stay installed despite onDelete: remove, because a revoked cluster gets no instructions from the hub: " +
+		"uninstall their Helm releases on the cluster"
 }
 
 func (h *handler) observeRemoval(cluster *fleet.Cluster) (removal, error) {
