@@ -1,6 +1,8 @@
 package register
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"net/http"
 	"strings"
@@ -297,6 +299,13 @@ func TestAnotherBootstrapSecretRestartsAHandshakeThatCannotSucceed(t *testing.T)
 			})
 		})
 	}
+}
+
+func TestAnUntrustedCertificateNamesTheSettingsForAPublicOne(t *testing.T) {
+	recorded := &events{}
+	newReporter(recorded, nil).unreachable(topicHandshake, "https://hub", &tls.CertificateVerificationError{Err: x509.UnknownAuthorityError{}})
+	require.Len(t, recorded.all(), 1)
+	assert.Regexp(t, "agentTLSMode to system-store.*key apiServerCA of its kubeconfig Secret$", recorded.all()[0])
 }
 
 func TestAnotherBootstrapSecretRestartsAHandshakeThatWaits(t *testing.T) {

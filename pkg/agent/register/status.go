@@ -175,7 +175,9 @@ func (r *reporter) unreachable(t topic, server string, err error) {
 	var untrusted *tls.CertificateVerificationError
 	if errors.As(err, &untrusted) {
 		state = "certificate"
-		message += "; the agent trusts the apiServerCA from its bootstrap values; to change it, create a new Secret fleet-agent-bootstrap"
+		message += "; the agent trusts the apiServerCA from its bootstrap values; to change it, create a new Secret fleet-agent-bootstrap. " +
+			"If this address has a public certificate, set the agent's value agentTLSMode to system-store, " +
+			"or, for an imported cluster, put the certificate's CA into key apiServerCA of its kubeconfig Secret"
 	}
 	r.warning(t, EventHubUnreachable, state, message)
 }

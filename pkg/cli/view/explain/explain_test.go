@@ -226,3 +226,9 @@ func TestARestoredRequestOfThePinnedKeyIsNotToBeDenied(t *testing.T) {
 	other := Explain(byAgent(placed, pinned, tokenNamed("edge"), asked("new", time.Minute, anotherKey, refused("RequesterMismatch"))))
 	assert.Contains(t, other.Next, "deny it")
 }
+
+func TestAnImportedAgentWaitsForItsOwnAddressOfTheHub(t *testing.T) {
+	f := stories(t)["manager-imported"]
+	f.Cluster.Status.APIServerURL = "https://balancer.example.com"
+	assert.Contains(t, Explain(f).Next, "can reach https://balancer.example.com;")
+}

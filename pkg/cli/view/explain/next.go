@@ -200,6 +200,9 @@ func (v *view) nextOfAbsence() string {
 	if h := v.Hub.Value; h != nil && h.URL != "" {
 		hub = h.URL
 	}
+	if c := v.Cluster; c != nil && c.Status.APIServerURL != "" { // its kubeconfig Secret may name another address
+		hub = c.Status.APIServerURL
+	}
 	return "The agent registers once its pod is running and can reach " + hub + "; otherwise the hub redeploys it 10 minutes after the import."
 }
 
