@@ -36,7 +36,7 @@ func TestMigrateCheckComparesCheckouts(t *testing.T) {
 		ignore, want, omit string
 	}{
 		"equal":            {atCommit, "", "Blockers: 0", "FleetYAMLNot"},
-		"by commit":        {atCommit, "  app.yaml", "app.yaml (removed)", "OtherCommit"},
+		"by commit":        {atCommit, "  app.yaml", "app.yaml (listed in .fleetignore)", "OtherCommit"},
 		"added":            {map[string]string{"new/fleet.yaml": "", "new/a.yaml": "a: b"}, "", `accept it: folder "new" was not deployed before`, "BundleCreated"},
 		"misplaced key":    {map[string]string{".git/HEAD": commit, "fleet.yaml": "values: {a: b}"}, "", `would fail: fleet.yaml:1: unknown key "values"`, "Blockers: 0"},
 		"by URL":           {map[string]string{".git/config": "\turl = git@git.example:team/app.git"}, "  app.yaml", "OtherCommit", "Blockers: 0"},

@@ -27,6 +27,8 @@ var (
 	filesUse = lazyregexp.New(`(?:` + quoted + `\s*\|\s*[$\w.]*)?\.Files\b(?:\.(GetBytes|Get|Lines|Glob)\b(?:\s+` + quoted + `)?)?`)
 	// wholeUse matches a use of .Files as a map, which no missing file makes fail.
 	wholeUse = lazyregexp.New(`\b(?:range|index)\b[^}(]*\.Files[\s})-]|\.Files\.As(?:Config|Secrets)\b`)
+	// aboutChart matches the documents in a chart's top folder that describe it.
+	aboutChart = lazyregexp.New(`(?i)^(README|CHANGELOG|CONTRIBUTING|LICENSE|OWNERS)([^/]*\.md|\.txt)?$`)
 	// toolFile matches the files and folders of version control, CI, editors and linters.
 	toolFile = lazyregexp.New(`(^|/)\.(git[^/]*|[^/]*ignore|keep|editorconfig|DS_Store|idea|vscode|circleci|travis\.yml|sops\.yaml|` +
 		`pre-commit-config\.yaml|yamllint[^/]*|markdownlint[^/]*|[^/]*\.swp)(/|$)`)
@@ -173,6 +175,16 @@ func (r *References) Reads(name string) bool {
 func (r *References) ReadsAny(name string) bool {
 	_, named := slices.BinarySearch(r.visibleNames, name)
 	return named || r.Reads(name)
+}
+
+// DependsOn reports whether the chart may render differently without a file. A computed name is assumed not to be that of its
+// README, nor of a hidden file, which a bundle would not have.
+func (r *References) DependsOn(name string) bool {
+	if IsHidden(name) {
+		return r.Reads(name)
+	}
+	top, _, _ := strings.Cut(name, "/")
+	return top != "templates" && top != "charts" && (r.ReadsAny(name) || r.Whole || r.Computed && !aboutChart.MatchString(name))
 }
 
 // NamesLiterally reports whether the chart reads a file by its name.

@@ -31,6 +31,7 @@ import (
 	"github.com/rancher/fleet/pkg/rollout/stages"
 	"github.com/rancher/fleet/pkg/source/bundlereader"
 	"github.com/rancher/fleet/pkg/source/bundlereader/store"
+	"github.com/rancher/fleet/pkg/source/rebuild"
 )
 
 // state is one side of a comparison: a working tree, a revision or the hub.
@@ -91,6 +92,21 @@ func (b *bundle) differsOnlyInCompression(deployed *bundle) bool {
 	before, errBefore := deployed.files()
 	after, errAfter := b.files()
 	return errBefore == nil && errAfter == nil && reflect.DeepEqual(before, after)
+}
+
+// isEquivalentTo reports whether a sync would keep the other files of a deployed Bundle. b must still have its values inline.
+func (b *bundle) isEquivalentTo(deployed *bundle) bool {
+	built := bundlereader.Result{Bundles: []*fleet.Bundle{b.Bundle}, Sources: map[string]bundlereader.Source{b.Name: b.source}}
+	isEquivalent := rebuild.Equivalents(built)[b.Name]
+	if isEquivalent == nil || b.contentID == deployed.contentID || store.Redeploys(deployed.Bundle, b.Bundle) {
+		return false
+	}
+	files, err := deployed.files()
+	var stored []fleet.BundleResource
+	for _, file := range files {
+		stored = append(stored, fleet.BundleResource{Name: file.Name, Content: string(file.Data)})
+	}
+	return err == nil && isEquivalent(stored)
 }
 
 // configFile is the bundle's fleet.yaml, or its folder if it has none.
@@ -258,7 +274,7 @@ func (p *Preview) admit(ctx context.Context, s *state, b *bundle) {
 	}
 	if have != nil {
 		b.Status.DoNotDeployMode = have.Status.DoNotDeployMode
-		if deployed := p.hub.deployed.bundles[b.Name]; deployed != nil && b.differsOnlyInCompression(deployed) {
+		if deployed := p.hub.deployed.bundles[b.Name]; deployed != nil && (b.differsOnlyInCompression(deployed) || b.isEquivalentTo(deployed)) {
 			b.contentID = deployed.contentID // as after a sync
 		}
 	}

@@ -29,3 +29,15 @@ func TestRecompressedFilesAreNotANewVersion(t *testing.T) {
 		assert.False(t, with(changed).differsOnlyInCompression(deployed))
 	}
 }
+
+func TestAnIgnoredFileThatNothingUsesIsNoChange(t *testing.T) {
+	with := func(resources ...fleet.BundleResource) *bundle {
+		b := &bundle{Bundle: &fleet.Bundle{Spec: fleet.BundleSpec{Resources: resources}}}
+		b.source.Ignored.Listed = map[string]string{"docs": ".fleetignore"}
+		require.NoError(t, b.useResources())
+		return b
+	}
+	manifest := fleet.BundleResource{Name: "a.yaml", Content: configMap("a", "1")}
+	assert.True(t, with(manifest).isEquivalentTo(with(manifest, fleet.BundleResource{Name: "docs/a.png", Encoding: "base64", Content: "/wD+"})))
+	assert.False(t, with(manifest).isEquivalentTo(with(manifest, fleet.BundleResource{Name: "docs/b.yaml", Content: configMap("b", "1")})))
+}

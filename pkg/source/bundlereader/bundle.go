@@ -49,9 +49,8 @@ type builder struct {
 	lineOf func(options int, field string) int
 	// templatedFolders has the values of kustomize.dir and yaml.overlays that are templates.
 	templatedFolders map[string]bool
-	// ignored has the files and folders that .fleetignore or .helmignore lists, by their name in the bundle.
-	ignored map[string]bool
-	leftOut leftout.Record
+	ignored          Ignored
+	leftOut          leftout.Record
 	// ownCharts are the folders in the bundle of the charts from the repository.
 	ownCharts []string
 	// kustomized has the files that a kustomization in use names. hasKustomization is set if there is one.
@@ -78,7 +77,7 @@ type builder struct {
 func (b *builder) run(ctx context.Context) {
 	defer func() {
 		b.stored, b.synced, b.skipped = nil, nil, nil
-		b.ignored, b.kustomized, b.lineOf = nil, nil, nil
+		b.kustomized, b.lineOf = nil, nil
 		b.templated = templatedValues{}
 		if b.reserved == 0 {
 			b.files = nil
@@ -211,7 +210,7 @@ func (b *builder) withoutReserved(kind string, metadata map[string]string) map[s
 
 func (b *builder) startFiles() {
 	b.files, b.skipped = newFileSet(), map[string]skippedEntry{}
-	b.ignored, b.kustomized = map[string]bool{}, map[string]fileUse{}
+	b.ignored, b.kustomized = Ignored{Listed: map[string]string{}, Excepted: map[string]bool{}}, map[string]fileUse{}
 	b.templatedFolders, b.encryptedValues = map[string]bool{}, map[string]bool{}
 }
 
@@ -256,7 +255,7 @@ func (b *builder) addResources(ctx context.Context, bundle *fleet.Bundle) error 
 	if err := b.collectFiles(ctx, spec); err != nil {
 		return err
 	}
-	if err := b.recordNewlyIgnored(ctx); err != nil {
+	if err := b.checkNewlyIgnored(ctx, spec); err != nil {
 		return err
 	}
 	if record := b.leftOut.Encode(); record != nil {

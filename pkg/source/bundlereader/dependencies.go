@@ -10,6 +10,7 @@ import (
 
 	"github.com/Masterminds/semver/v3"
 	"helm.sh/helm/v3/pkg/chart"
+	"helm.sh/helm/v3/pkg/ignore"
 
 	"github.com/rancher/fleet/pkg/bundle/content"
 	"github.com/rancher/fleet/pkg/common/userfile"
@@ -154,8 +155,15 @@ func (b *builder) addDependency(ctx context.Context, parent chartDir, dependency
 		}
 		return b.addDependencies(ctx, added, depth+1)
 	}
+	switch name, archive := b.ignoredCopy(parent, dependency); {
+	case archive == nil:
+	case b.ignored.By(name) == ignore.HelmIgnore: // *.tgz is a common pattern, and a download could be a newer version
+		return b.files.add(name, archive)
+	case b.stored != nil && b.stored.has(name) && name != dest+"-"+dependency.Version+".tgz":
+		return nil // the comparison must show that the copy no longer pins the version
+	}
 	if !render.IsRemote(dependency.Repository) {
-		if isWithin(dest, b.ignored) {
+		if b.ignored.By(dest) != "" {
 			return fmt.Errorf("it is in the charts folder, but ignored: remove its pattern from .helmignore or %s", ignoreFile)
 		}
 		return errors.New("it is not in the charts folder: add it there, or set its repository to an http, https or oci URL")
@@ -176,6 +184,25 @@ func (b *builder) addDependency(ctx context.Context, parent chartDir, dependency
 		return err
 	}
 	return b.files.add(dest+"-"+metadata.Version+".tgz", archive)
+}
+
+// ignoredCopy returns an ignored archive in a chart's charts folder that satisfies a dependency, and its name in the bundle.
+func (b *builder) ignoredCopy(parent chartDir, dependency *chart.Dependency) (name string, archive []byte) {
+	if parent.from == nil || len(b.ignored.Listed) == 0 {
+		return "", nil
+	}
+	entries, _ := parent.from.readDir(path.Join(parent.dir, "charts")) // the folder is optional
+	for _, entry := range entries {
+		file := content.File{Name: path.Join("charts", entry.Name())}
+		if name = path.Join(parent.dest, file.Name); path.Ext(name) != ".tgz" || b.ignored.By(name) == "" {
+			continue
+		}
+		file.Data, _ = parent.from.readFile(path.Join(parent.dir, file.Name), content.MaxFileBytes) // an ignored file may be broken
+		if metadata := storedSubchart(file); metadata != nil && metadata.Name == dependency.Name && satisfies(metadata.Version, dependency.Version) {
+			return name, file.Data
+		}
+	}
+	return "", nil
 }
 
 // readChartMetadata reads Chart.yaml and, for charts of API version v1, requirements.yaml.

@@ -13,6 +13,8 @@ import (
 	"slices"
 	"unicode/utf8"
 
+	"helm.sh/helm/v3/pkg/ignore"
+
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/bundle/content"
 	"github.com/rancher/fleet/pkg/common/diagnostic"
@@ -160,7 +162,7 @@ func (c copier) copy(ctx context.Context, dir, dest string, rules ignoreRules) e
 		return err
 	}
 	for _, name := range ignored {
-		c.ignored[path.Join(dest, name)] = true
+		c.ignored.Listed[path.Join(dest, name)] = ignoreFile
 	}
 	for _, entry := range entries {
 		if err := ctx.Err(); err != nil {
@@ -169,8 +171,13 @@ func (c copier) copy(ctx context.Context, dir, dest string, rules ignoreRules) e
 		name := path.Join(dir, entry.Name())
 		entryDest := path.Join(dest, entry.Name())
 		isListed := c.isListedByHelm(name, entryDest, entry)
-		if isListed {
-			c.ignored[entryDest] = true
+		switch {
+		case isListed && chartLock.MatchString(entry.Name()): // without it, newer subcharts would be downloaded
+			isListed, c.ignored.Excepted[entryDest] = false, true
+		case isListed:
+			c.ignored.Listed[entryDest] = ignore.HelmIgnore
+		case rules.lastMatch(name, !entry.Type().IsRegular()) != nil:
+			c.ignored.Excepted[entryDest] = true
 		}
 		if isHidden(entry.Name()) || isListed {
 			c.skip(entryDest, skippedEntry{from: c.from, name: name, entry: entry, rules: rules, listedByHelm: isListed})

@@ -52,6 +52,25 @@ func TestHelmIgnoreLeavesFilesOut(t *testing.T) {
 	}
 }
 
+func TestHelmIgnoreDoesNotUnpinASubchart(t *testing.T) {
+	url, _ := helmRepo(t, "")
+	chart := chartYAML("web", "1.0.0") + "dependencies: [{name: app, version: 1.x, repository: '" + url + "'}]"
+	archive := string(packApp(t, "1.0.0"))
+	for name, test := range map[string]struct {
+		files tree
+		want  string
+	}{
+		"archive":          {tree{".helmignore": "*.tgz", "charts/app-1.0.0.tgz": archive, "charts/other-1.0.0.tgz": ""}, "Chart.yaml charts/app-1.0.0.tgz"},
+		"charts folder":    {tree{".helmignore": "charts/", "charts/app-1.0.0.tgz": archive}, "Chart.yaml charts/app-1.0.0.tgz"},
+		"outdated archive": {tree{".helmignore": "*.tgz", "charts/app-0.9.0.tgz": string(packApp(t, "0.9.0"))}, "Chart.yaml charts/app-1.1.0.tgz"},
+		"lock":             {tree{".helmignore": "*.lock", "Chart.lock": "dependencies: [{name: app, version: 1.0.0}]"}, "Chart.lock Chart.yaml charts/app-1.0.0.tgz"},
+		".fleetignore":     {tree{".fleetignore": "*.tgz", "charts/app-1.0.0.tgz": archive}, "Chart.yaml charts/app-1.1.0.tgz"},
+	} {
+		test.files["Chart.yaml"] = chart
+		assert.Equal(t, map[string]string{"repo": test.want}, layout(read(t, test.files, Options{})), name)
+	}
+}
+
 func TestUnusableHelmIgnoreFailsItsFolder(t *testing.T) {
 	for rules, want := range map[string]string{"a\n[": `.helmignore:2: "[": syntax error`, "*.yaml": "excludes Chart.yaml"} {
 		assertRefusal(t, want, read(t, chartWithHelmIgnore(tree{".helmignore": rules}), Options{}), rules)

@@ -7,6 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/bundle/content"
+	"github.com/rancher/fleet/pkg/bundle/dotfile"
 	"github.com/rancher/fleet/pkg/bundle/leftout"
 	"github.com/rancher/fleet/pkg/common/diagnostic"
 	"github.com/rancher/fleet/pkg/common/lazyregexp"
@@ -24,7 +27,29 @@ var (
 	ignoreComment = lazyregexp.New(`(^|\s)#.*`)
 	// deployedByChart matches the paths in a chart from which Helm can create objects.
 	deployedByChart = lazyregexp.New(`^(charts/[^/]+/)*((templates|crds)/(.*/)?[^_/][^/]*|charts/[^_/][^/]*\.tgz)$`)
+	chartLock       = lazyregexp.New(`^(Chart|requirements)\.lock$`)
+	// optionalInput matches the paths in a chart without which Helm renders other objects, and reports no error.
+	optionalInput = lazyregexp.New(`^(values\.yaml|requirements\.yaml|(Chart|requirements)\.lock|charts/[^/]+(\.tgz|/Chart\.yaml))$`)
 )
+
+// Ignored has the files and folders that a pattern of an ignore file matches, by their name in the bundle.
+type Ignored struct {
+	// Listed are left out. The value is the name of the ignore file.
+	Listed map[string]string
+	// Excepted are in the bundle nevertheless, for example because of !NAME.
+	Excepted map[string]bool
+}
+
+// By returns the name of the ignore file that lists a file or a folder above it, or "".
+func (i Ignored) By(name string) string {
+	for i.Listed[name] == "" && name != path.Dir(name) {
+		name = path.Dir(name)
+	}
+	return i.Listed[name]
+}
+
+// IsExcepted reports whether Excepted has a file or a folder above it.
+func (i Ignored) IsExcepted(name string) bool { return isWithin(name, i.Excepted) }
 
 // ignoreRule is a line of the .fleetignore file in dir.
 type ignoreRule struct {
@@ -123,9 +148,10 @@ func matchElement(glob, name string) bool {
 	return matched
 }
 
-// recordNewlyIgnored lists the ignored files from which the Bundle on the hub has deployed objects.
-func (b *builder) recordNewlyIgnored(ctx context.Context) error {
-	if b.opts.ReplacedFiles == nil || len(b.ignored) == 0 {
+// checkNewlyIgnored records the ignored files from which the Bundle on the hub has deployed objects. It fails for those that would
+// change the remaining objects.
+func (b *builder) checkNewlyIgnored(ctx context.Context, spec *fleet.BundleSpec) error {
+	if b.opts.ReplacedFiles == nil || len(b.ignored.Listed) == 0 {
 		return nil
 	}
 	files, err := b.opts.ReplacedFiles(ctx, b.name)
@@ -133,6 +159,9 @@ func (b *builder) recordNewlyIgnored(ctx context.Context) error {
 		return fmt.Errorf("reading Bundle %s: %w", b.name, err)
 	}
 	record, files := leftout.Split(files)
+	if err := b.checkChartInputs(spec, files); err != nil {
+		return err
+	}
 	candidates, replaced := record.Ignored, fileSetOf(files)
 	for _, file := range files {
 		inChart := slices.ContainsFunc(ancestors(file.Name), func(dir string) bool {
@@ -143,8 +172,27 @@ func (b *builder) recordNewlyIgnored(ctx context.Context) error {
 		}
 	}
 	for _, name := range candidates {
-		if !b.files.has(name) && isWithin(name, b.ignored) {
+		if !b.files.has(name) && b.ignored.By(name) != "" {
 			b.leftOut.Ignored = append(b.leftOut.Ignored, name)
+		}
+	}
+	return nil
+}
+
+// checkChartInputs fails for the first of the replaced files that a chart uses, and that is now ignored.
+func (b *builder) checkChartInputs(spec *fleet.BundleSpec, replaced []content.File) error {
+	charts := b.chartReads(spec)
+	for _, file := range replaced {
+		by, source := b.ignored.By(file.Name), b.inRepository(spec, file.Name)
+		isUsed := func(dir string, r *dotfile.References) bool {
+			return optionalInput.MatchString(relative(dir, file.Name)) || r.DependsOn(relative(dir, file.Name))
+		}
+		if by == "" || b.files.has(file.Name) || !charts.any(file.Name, isUsed) {
+			continue
+		}
+		// A file in an ignored folder may have been deleted, or downloaded.
+		if b.ignored.Listed[file.Name] != "" || b.checkout.exists(source) {
+			return fmt.Errorf("%s lists %.200q, which the deployed chart may use: remove its pattern, or delete the file to deploy without it", by, source)
 		}
 	}
 	return nil

@@ -102,3 +102,21 @@ func TestOnlyDeployedFilesAreRecordedAsNewlyIgnored(t *testing.T) {
 		assert.Equal(t, stored, filesOf(t, readOne(t, test.files, opts)), "%s: repeating it changes nothing", name)
 	}
 }
+
+func TestIgnoringAFileThatTheDeployedChartUsesFailsItsFolder(t *testing.T) {
+	for used, pattern := range map[string]string{"values.yaml": "values*.yaml", "files/a.md": "files/"} {
+		files := tree{
+			"Chart.yaml": chartYAML("app", "1.0.0"), "values.yaml": "a: b", "templates/a.yaml": `{{ .Files.Get "files/a.md" }}`,
+			"files/a.md": "a", "files/b.md": "b", "README.md": "",
+		}
+		stored := filesOf(t, readOne(t, files, Options{}))
+		opts := Options{ReplacedFiles: func(context.Context, string) ([]content.File, error) { return stored, nil }}
+		files[".helmignore"] = "README.md"
+		assertRefusal(t, "", read(t, files, opts), "without the pattern")
+		files[".helmignore"] = pattern
+		assertRefusal(t, `.helmignore lists "`+used+`"`, read(t, files, opts), pattern)
+		assertRefusal(t, "", read(t, files, Options{}), "a first install")
+		delete(files, used)
+		assertRefusal(t, "", read(t, files, opts), "without the file")
+	}
+}

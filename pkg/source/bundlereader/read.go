@@ -76,6 +76,7 @@ func (r *Result) Err() error {
 type Source struct {
 	// Dir is relative to the checkout. OptionsFile is relative to Dir, and empty if there is none.
 	Dir, OptionsFile string
+	Ignored          Ignored
 }
 
 // reader is the state that the bundles of one Read share.
@@ -180,7 +181,7 @@ func (r *Result) collect(builders []*builder) {
 		case b.bundle == nil:
 		case len(claims[b.bundle.Name]) == 1:
 			r.Bundles = append(r.Bundles, b.bundle)
-			r.Sources[b.bundle.Name] = Source{Dir: b.dir, OptionsFile: b.optionsFile}
+			r.Sources[b.bundle.Name] = Source{Dir: b.dir, OptionsFile: b.optionsFile, Ignored: b.ignored}
 		case claims[b.bundle.Name][0] == b.source():
 			r.Errors = append(r.Errors, fmt.Errorf("%s produce the same bundle name %q: set a unique name in each fleet.yaml",
 				strings.Join(claims[b.bundle.Name], " and "), b.bundle.Name))

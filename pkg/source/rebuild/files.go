@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 
 	"helm.sh/helm/v3/pkg/chart"
 	"helm.sh/helm/v3/pkg/chart/loader"
@@ -14,8 +15,10 @@ import (
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/bundle/content"
 	"github.com/rancher/fleet/pkg/bundle/dotfile"
+	"github.com/rancher/fleet/pkg/bundle/leftout"
 	"github.com/rancher/fleet/pkg/common/lazyregexp"
 	"github.com/rancher/fleet/pkg/common/userfile"
+	"github.com/rancher/fleet/pkg/source/bundlereader"
 )
 
 const chartFile = "Chart.yaml"
@@ -24,13 +27,15 @@ var (
 	// nestedChart is where upstream Fleet stores a downloaded chart: one level deeper than we do.
 	nestedChart = lazyregexp.New(`^(\.chart/[^/]+/)[^/]+/Chart\.yaml$`)
 	subchart    = lazyregexp.New(`^((?:.*/)?charts/[^/]+?)-v?\d+\.\d+\.\d+[^/]*\.tgz$`)
-	// chartPart matches the files that Helm or an overlay uses whatever they contain.
-	chartPart     = lazyregexp.New(`(^|/)((templates|crds)/.*|charts/[^/]+\.tgz|Chart\.yaml|requirements\.yaml|values\.yaml|values\.schema\.json|[^/]+_patch\.(ya?ml|json))$`)
+	// chartPart matches the paths in a chart that Helm uses whatever they contain.
+	chartPart     = lazyregexp.New(`^((templates|crds)/.*|charts/[^/]+\.tgz|Chart\.yaml|requirements\.yaml|values\.yaml|values\.schema\.json)$`)
+	overlayPatch  = lazyregexp.New(`[^/]_patch\.(ya?ml|json)$`)
 	kustomization = lazyregexp.New(`(^|/)(kustomization\.ya?ml|Kustomization)$`)
 	builtinPlugin = lazyregexp.New(`apiVersion"?: *["']?builtin`)
 	manifestFile  = lazyregexp.New(`\.(ya?ml|json)$`)
-	// incidental files are added or dropped by `helm package` and `helm dependency update`, or document something.
-	incidental = lazyregexp.New(`(?i)(^|/)(\.[^/]*|(Chart|requirements)\.lock|[^/]*\.md|fleet\.ya?ml)$`)
+	lockFile      = lazyregexp.New(`(^|/)(Chart|requirements)\.lock$`)
+	// incidental files are added or dropped by `helm package`, `helm dependency update` or upstream Fleet, or document CRDs.
+	incidental = lazyregexp.New(`(?i)(^|/)((Chart|requirements)\.lock|fleet\.ya?ml|crds/.*\.md)$`)
 )
 
 // decode skips names that only upstream Fleet stores, such as those with control characters.
@@ -78,13 +83,50 @@ func KeepResources(have, want *fleet.Bundle) {
 		return
 	}
 	// Upstream Fleet skips hidden files, such as the .helmignore of a downloaded chart. That matters only if the chart reads them.
-	readsDotfile := dotfileReaders(maps.Clone(after.files), after.spec)
+	isRead := chartReaders(maps.Clone(after.files), after.spec)
 	maps.DeleteFunc(after.files, func(name string, _ []byte) bool {
-		return nested && before.files[name] == nil && strings.HasPrefix(name, ".chart/") && strings.Contains(name, "/.") && !readsDotfile(name)
+		return nested && before.files[name] == nil && strings.HasPrefix(name, ".chart/") && strings.Contains(name, "/.") && !isRead(name)
 	})
 	if maps.EqualFunc(before.files, after.files, bytes.Equal) {
 		want.Spec.Resources = slices.Clone(old)
 	}
+}
+
+// Equivalents is for store.Request.Equivalent. It accepts the stored resources that deploy the same, and differ only in the files
+// that an ignore file matches, or in having no leftout.Record. Earlier releases built those from the same folder.
+func Equivalents(result bundlereader.Result) map[string]func(stored []fleet.BundleResource) bool {
+	tests := map[string]func([]fleet.BundleResource) bool{}
+	for _, built := range result.Bundles {
+		if ignored := result.Sources[built.Name].Ignored; len(ignored.Listed)+len(ignored.Excepted) > 0 || HasLeftOut(built) {
+			tests[built.Name] = func(stored []fleet.BundleResource) bool { return isEquivalent(stored, built, ignored) }
+		}
+	}
+	return tests
+}
+
+// HasLeftOut reports whether a Bundle lacks files for which rendering can fail.
+func HasLeftOut(bundle *fleet.Bundle) bool {
+	return slices.ContainsFunc(bundle.Spec.Resources, func(r fleet.BundleResource) bool { return r.Name == leftout.File })
+}
+
+func isEquivalent(stored []fleet.BundleResource, built *fleet.Bundle, ignored bundlereader.Ignored) bool {
+	spec := built.Spec
+	spec.Resources = stored
+	before, after := side{spec: &spec}, side{spec: &built.Spec}
+	if len(stored) == 0 || before.readFiles() != nil || after.readFiles() != nil {
+		return false
+	}
+	for name, old := range before.files {
+		if now, has := after.files[name]; has && !bytes.Equal(old, now) || !has && ignored.By(name) == "" {
+			return false
+		}
+	}
+	for name := range after.files {
+		if _, had := before.files[name]; !had && name != leftout.File && !ignored.IsExcepted(name) {
+			return false
+		}
+	}
+	return len((&storedBundle{spec: &spec}).compare(built, ignored, bundlereader.Options{})) == 0
 }
 
 // samePlace is true for resources that are equal, or that differ because the file does.
@@ -93,7 +135,7 @@ func samePlace(a, b fleet.BundleResource) bool {
 }
 
 // compareFiles names the files that differ and can affect the deployed objects.
-func compareFiles(before, after side) (differences []string) {
+func compareFiles(before, after side, ignored bundlereader.Ignored) (differences []string) {
 	budget := content.MaxFileBytes
 	for before.unpackSubchart(after, &budget) || after.unpackSubchart(before, &budget) {
 	}
@@ -102,15 +144,21 @@ func compareFiles(before, after side) (differences []string) {
 	all := map[string][]byte{}
 	maps.Copy(all, before.files)
 	maps.Copy(all, after.files)
-	isRead, readsDotfile := readers(all), dotfileReaders(all, after.spec)
+	if after.defaults != nil {
+		all[valuesFile] = after.defaultsText // a chart can pass its values to tpl
+	}
+	delete(all, leftout.File)
+	isKustomized, isRead := kustomizeReaders(all), chartReaders(all, after.spec)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		old, had := before.files[name]
 		now, has := after.files[name]
 		switch {
-		case had && has && (bytes.Equal(old, now) || path.Base(name) == chartFile && sameChartMetadata(old, now)):
-		case !isRead(name) && !readsDotfile(name) && !hasObjects(name, old) && !hasObjects(name, now):
+		case had == has && (bytes.Equal(old, now) || path.Base(name) == chartFile && sameChartMetadata(old, now)):
+		case !has && ignored.By(name) != "" && lockFile.MatchString(name): // the next sync could download newer subcharts
+			differences = append(differences, describeRemoved(name, ignored))
+		case !isKustomized(name) && !isRead(name) && !hasObjects(name, old) && !hasObjects(name, now):
 		case !has:
-			differences = append(differences, name+" (removed)")
+			differences = append(differences, describeRemoved(name, ignored))
 		case !had:
 			differences = append(differences, name+" (added)")
 		default:
@@ -118,6 +166,13 @@ func compareFiles(before, after side) (differences []string) {
 		}
 	}
 	return differences
+}
+
+func describeRemoved(name string, ignored bundlereader.Ignored) string {
+	if by := ignored.By(name); by != "" {
+		return name + " (listed in " + by + ")"
+	}
+	return name + " (removed)"
 }
 
 // unpackSubchart unpacks one archive that the other side has as a folder or packaged at another time, and reports whether there
@@ -128,14 +183,13 @@ func (s side) unpackSubchart(other side, budget *int) bool {
 		if match == nil || *budget <= 0 || bytes.Equal(archive, other.files[name]) || other.files[name] == nil && other.files[match[1]+"/"+chartFile] == nil {
 			continue
 		}
-		files, err := loader.LoadArchiveFiles(bytes.NewReader(archive))
-		if err != nil {
-			*budget -= content.MaxFileBytes / 8 // it may have been too large
+		files := unpack(archive, budget)
+		if files == nil {
 			continue
 		}
 		delete(s.files, name)
 		for _, file := range files {
-			s.files[match[1]+"/"+file.Name], *budget = file.Data, *budget-len(file.Data)-1
+			s.files[match[1]+"/"+file.Name] = file.Data
 		}
 		return true
 	}
@@ -167,43 +221,78 @@ func (s side) dropNestedBundles() {
 	})
 }
 
-// readers returns a function that reports whether Helm or kustomize may read a file.
-func readers(files map[string][]byte) func(name string) bool {
+// kustomizeReaders returns a function that reports whether kustomize or an overlay may use a file.
+func kustomizeReaders(files map[string][]byte) func(name string) bool {
 	var kustomizations []byte
-	var chartsWithFiles []string
 	for name, data := range files {
 		if kustomization.MatchString(name) || builtinPlugin.Match(data) {
 			kustomizations = append(kustomizations, data...)
 		}
-		if i := strings.LastIndex("/"+name, "/templates/"); i >= 0 && bytes.Contains(data, []byte(".Files")) {
-			chartsWithFiles = append(chartsWithFiles, name[:i])
-		}
 	}
 	return func(name string) bool {
-		return kustomization.MatchString(name) || bytes.Contains(kustomizations, []byte(path.Base(name))) || !incidental.MatchString(name) &&
-			(chartPart.MatchString(name) || slices.ContainsFunc(chartsWithFiles, func(dir string) bool { return strings.HasPrefix(name, dir) }))
+		return kustomization.MatchString(name) || overlayPatch.MatchString(name) || bytes.Contains(kustomizations, []byte(path.Base(name)))
 	}
 }
 
-// dotfileReaders returns a function that reports whether a file is hidden, and read by a chart that contains it.
-func dotfileReaders(files map[string][]byte, spec *fleet.BundleSpec) func(name string) bool {
-	charts := map[string]*dotfile.References{}
-	return func(name string) bool {
+// chartReaders returns a function that reports whether a chart that contains a file may use it.
+func chartReaders(files map[string][]byte, spec *fleet.BundleSpec) func(name string) bool {
+	charts, texts := map[string]*dotfile.References{}, sync.OnceValue(func() map[string][]byte { return withPackagedHelpers(files) })
+	isRead := func(name string) bool {
 		for dir := name; dir != "." && dir != "/"; {
 			dir = path.Dir(dir)
 			inner := strings.TrimPrefix(name, dir+"/")
-			if _, isChart := files[path.Join(dir, chartFile)]; !isChart || !dotfile.IsHidden(inner) {
+			// A bundle without a chart gets one, which has its templates.
+			if _, isChart := files[path.Join(dir, chartFile)]; !isChart && (dir != "." || !strings.HasPrefix(inner, "templates/")) {
 				continue
 			}
 			if charts[dir] == nil {
-				charts[dir] = dotfile.ReadBy(files, dir, spec)
+				charts[dir] = dotfile.ReadBy(texts(), dir, spec)
 			}
-			if charts[dir].Reads(inner) {
+			if chartPart.MatchString(inner) && !strings.HasPrefix(path.Base(inner), ".") || charts[dir].DependsOn(inner) {
 				return true
 			}
 		}
 		return false
 	}
+	return func(name string) bool {
+		// A file of an overlay takes the place of another. The overlay's name may have slashes.
+		inOverlay := strings.HasPrefix(name, "overlays/")
+		for inOverlay && !isRead(name) {
+			if _, name, inOverlay = strings.Cut(name, "/"); !inOverlay {
+				return false
+			}
+		}
+		return !incidental.MatchString(name) && isRead(name)
+	}
+}
+
+// withPackagedHelpers adds the helpers of packaged subcharts, which can read the files of the parent chart.
+func withPackagedHelpers(files map[string][]byte) map[string][]byte {
+	texts, budget := maps.Clone(files), content.MaxFileBytes
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		if budget <= 0 || !subchart.MatchString(name) {
+			continue
+		}
+		for _, file := range unpack(files[name], &budget) {
+			if strings.HasPrefix(path.Base(file.Name), "_") {
+				texts[name+"/"+file.Name] = file.Data
+			}
+		}
+	}
+	return texts
+}
+
+// unpack returns nil for an invalid archive. It subtracts the size of the files from budget.
+func unpack(archive []byte, budget *int) []*loader.BufferedFile {
+	files, err := loader.LoadArchiveFiles(bytes.NewReader(archive))
+	if err != nil {
+		*budget -= content.MaxFileBytes / 8 // it may have been too large
+		return nil
+	}
+	for _, file := range files {
+		*budget -= len(file.Data) + 1
+	}
+	return files
 }
 
 func hasObjects(name string, data []byte) bool {

@@ -33,7 +33,7 @@ func (s *side) takeDefaults() {
 		return
 	}
 	if defaults, err := parseValues(data); err == nil {
-		s.defaults = defaults
+		s.defaults, s.defaultsText = defaults, data
 		delete(s.files, valuesFile)
 	}
 }

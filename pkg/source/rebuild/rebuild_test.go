@@ -47,15 +47,20 @@ func differences(t *testing.T, repo files, bundle *fleet.Bundle, secret *corev1.
 	t.Helper()
 	stored, err := Load(t.Context(), []*fleet.Bundle{bundle}, func(string) (*corev1.Secret, error) { return secret, nil })
 	require.NoError(t, err)
+	opts := bundlereader.OptionsFor(&fleet.GitRepo{ObjectMeta: metav1.ObjectMeta{Name: "app"}, Spec: fleet.GitRepoSpec{Paused: true, ForceSyncGeneration: 2}})
+	opts.Stored = stored.Files
+	return stored.Compare(build(t, repo, opts), opts)["app"]
+}
+
+func build(t *testing.T, repo files, opts bundlereader.Options) bundlereader.Result {
+	t.Helper()
 	checkout := fstest.MapFS{}
 	for name, text := range repo {
 		checkout[name] = &fstest.MapFile{Data: []byte(text)}
 	}
-	opts := bundlereader.OptionsFor(&fleet.GitRepo{ObjectMeta: metav1.ObjectMeta{Name: "app"}, Spec: fleet.GitRepoSpec{Paused: true, ForceSyncGeneration: 2}})
-	opts.Stored = stored.Files
 	result, err := bundlereader.Read(t.Context(), checkout, opts)
 	require.NoError(t, err)
-	return stored.Compare(*result, opts)["app"]
+	return *result
 }
 
 func TestCompare(t *testing.T) {

@@ -123,7 +123,7 @@ func (s Stored) Compare(result bundlereader.Result, opts bundlereader.Options) m
 		case i >= 0 && stored.isPlaceholder():
 			differences = []string{describeAdded(result.Sources[name])}
 		case i >= 0:
-			differences = stored.compare(result.Bundles[i], opts)
+			differences = stored.compare(result.Bundles[i], result.Sources[name].Ignored, opts)
 		case len(result.Errors) > 0:
 			differences = []string{"it cannot be built: " + safetext.Shorten(strings.ReplaceAll(cmp.Or(result.Failed[name], result.Err()).Error(), "\n", "; "), 300)}
 		case stored.isPlaceholder():
@@ -164,7 +164,7 @@ func (s *storedBundle) isPlaceholder() bool {
 	return len(s.spec.Targets)+len(s.spec.Resources) == 0 && s.spec.ContentsID == ""
 }
 
-func (s *storedBundle) compare(built *fleet.Bundle, opts bundlereader.Options) (differences []string) {
+func (s *storedBundle) compare(built *fleet.Bundle, ignored bundlereader.Ignored, opts bundlereader.Options) (differences []string) {
 	before, after := side{spec: s.spec}, side{spec: &built.Spec}
 	if s.resourcesErr != nil {
 		if manifest, err := content.New(built.Spec.Resources); err != nil || manifest.ID() != s.spec.ContentsID {
@@ -183,14 +183,20 @@ func (s *storedBundle) compare(built *fleet.Bundle, opts bundlereader.Options) (
 		before.takeDefaults()
 		after.takeDefaults()
 	}
-	return slices.Concat(differences, compareOptions(before, after, opts), compareFiles(before, after))
+	options := compareOptions(before, after, opts)
+	if len(options) > 0 && before.defaults != nil && after.defaults == nil && ignored.By(valuesFile) != "" {
+		differences = append(differences, describeRemoved(valuesFile, ignored))
+	}
+	return slices.Concat(differences, options, compareFiles(before, after, ignored))
 }
 
 // side is one of the two Bundles that are compared.
 type side struct {
 	spec  *fleet.BundleSpec
 	files map[string][]byte
-	// defaults is the values.yaml of a chart at the root. noValues leaves Helm values out.
-	defaults map[string]any
+	// defaults is the values.yaml of a chart at the root.
+	defaults     map[string]any
+	defaultsText []byte
+	// noValues leaves Helm values out.
 	noValues bool
 }

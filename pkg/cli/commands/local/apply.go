@@ -139,6 +139,7 @@ func storeBundles(c *cli.Context, connect func() (store.Store, error), opts bund
 		Namespace: result.Bundles[0].Namespace, RepoName: repo, Bundles: result.Bundles, Kept: result.Kept, Incomplete: len(result.Errors) > 0,
 		Prune:     repo == opts.Name && len(result.Errors) == 0 && c.String("file") == "",
 		OCISecret: c.String("oci-registry-secret"), DisableOCI: !c.Bool("oci-storage"), Concurrency: opts.Concurrency,
+		Equivalent: rebuild.Equivalents(*result),
 	})
 	for _, warning := range changes.Warnings {
 		output.Note(c, "Warning: %s", warning)

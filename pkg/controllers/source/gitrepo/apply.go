@@ -146,7 +146,7 @@ func (h *handler) storeBundles(in *input, bundles []*fleet.Bundle, prune bool) (
 	request := store.Request{
 		Namespace: in.repo.Namespace, RepoName: in.repo.Name, Prune: prune, Kept: slices.AppendSeq(slices.Clone(in.built.result.Kept), maps.Keys(in.held)),
 		OCISecret: in.repo.Spec.OCIRegistrySecret, DisableOCI: h.DisableOCIStorage, Incomplete: len(in.built.result.Errors) > 0,
-		TrustedKeys: in.source.trustedKeys,
+		TrustedKeys: in.source.trustedKeys, Equivalent: rebuild.Equivalents(in.built.result),
 	}
 	var skipped []string
 	for _, bundle := range bundles {

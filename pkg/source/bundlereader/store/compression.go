@@ -15,10 +15,11 @@ import (
 	"github.com/rancher/fleet/pkg/bundle/revision"
 )
 
-// keepCompression gives want the stored resources if another build has compressed the same files. Otherwise they would count as
-// a new version, which is deployed and ends a rollback. A new Bundle may be a rolled-back one that was renamed.
-func (w *writer) keepCompression(ctx context.Context, have, want *fleet.Bundle) error {
-	if !slices.ContainsFunc(want.Spec.Resources, func(r fleet.BundleResource) bool { return r.Encoding == content.EncodingGzip }) {
+// keepResources gives want the stored resources if they are equivalent, or another build has compressed the same files. Otherwise
+// they would count as a new version, which is deployed and ends a rollback. A new Bundle may be a rolled-back one that was renamed.
+func (w *writer) keepResources(ctx context.Context, have, want *fleet.Bundle) error {
+	isEquivalent := w.equivalent[want.Name]
+	if isEquivalent == nil && !slices.ContainsFunc(want.Spec.Resources, func(r fleet.BundleResource) bool { return r.Encoding == content.EncodingGzip }) {
 		return nil
 	}
 	earlier := []*fleet.Bundle{have}
@@ -30,12 +31,18 @@ func (w *writer) keepCompression(ctx context.Context, have, want *fleet.Bundle) 
 		if err != nil {
 			return err
 		}
-		if slices.EqualFunc(stored, want.Spec.Resources, content.SameFile) {
+		if slices.EqualFunc(stored, want.Spec.Resources, content.SameFile) || isEquivalent != nil && !Redeploys(old, want) && isEquivalent(stored) {
 			want.Spec.Resources = slices.Clone(stored)
 			break
 		}
 	}
 	return nil
+}
+
+// Redeploys reports whether want has other values or is forced. Equivalent resources may not suit other values.
+func Redeploys(have, want *fleet.Bundle) bool {
+	hash, err := ValuesHash(want)
+	return err != nil || hash != have.Spec.ValuesHash || want.Spec.ForceSyncGeneration != have.Spec.ForceSyncGeneration
 }
 
 // storedResources returns nil for an artifact that is lost, or whose registry is no longer used and fails.

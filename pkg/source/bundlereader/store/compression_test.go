@@ -49,6 +49,36 @@ func TestAnotherCompressionOfTheSameFilesCausesNoWrite(t *testing.T) {
 	assert.Len(t, syncOne(t, s, compressedBundle(t, "app", "b.txt", "second", gzip.BestCompression)).Updated, 1)
 }
 
+func TestEquivalentResourcesAreKeptUntilTheBundleIsRedeployed(t *testing.T) {
+	for name, test := range map[string]struct {
+		equivalent, kept bool
+		spec             fleet.BundleDeploymentOptions
+	}{
+		"equivalent":   {equivalent: true, kept: true},
+		"different":    {},
+		"forced":       {equivalent: true, spec: fleet.BundleDeploymentOptions{ForceSyncGeneration: 1}},
+		"other values": {equivalent: true, spec: fleet.BundleDeploymentOptions{Helm: &fleet.HelmOptions{Values: &fleet.GenericMap{Data: map[string]any{"a": "b"}}}}},
+	} {
+		s := Store{
+			Bundles: controllertest.New[*fleet.Bundle, *fleet.BundleList](fleet.SchemeGroupVersion.Group, "bundles"),
+			Secrets: controllertest.New[*corev1.Secret, *corev1.SecretList]("", "secrets"),
+		}
+		bundle := bundlesOf("app")[0]
+		bundle.Spec.Resources = []fleet.BundleResource{{Name: "a.yaml"}, {Name: "README.md"}}
+		syncOne(t, s, bundle)
+		bundle.Spec.Resources, bundle.Spec.BundleDeploymentOptions = bundle.Spec.Resources[:1], test.spec
+		changes, err := s.Sync(t.Context(), Request{
+			Namespace: "ws", RepoName: "repo", Bundles: []*fleet.Bundle{bundle}, DisableOCI: true,
+			Equivalent: map[string]func([]fleet.BundleResource) bool{"app": func([]fleet.BundleResource) bool { return test.equivalent }},
+		})
+		require.NoError(t, err)
+		stored, err := s.Bundles.Get("ws", "app", metav1.GetOptions{})
+		require.NoError(t, err)
+		assert.Equal(t, test.kept, len(changes.Unchanged) == 1, name)
+		assert.Equal(t, test.kept, len(stored.Spec.Resources) == 2, name)
+	}
+}
+
 func TestARenamedBundleWithAnotherCompressionKeepsTheRejectedVersion(t *testing.T) {
 	old := compressedBundle(t, "old", "a.txt", "first", gzip.NoCompression)
 	rejected := revision.Version(&old.Spec, "")
@@ -92,7 +122,7 @@ func TestAnUnreadableArtifactStopsOnlyARolledBackBundleInTheCurrentRegistry(t *t
 			secrets.Add(own.Secret("ws", old.Spec.ContentsID))
 			w := &writer{Store: Store{Secrets: secrets}, registry: &current}
 
-			err := w.keepCompression(t.Context(), old, compressedBundle(t, "app", "a.txt", "first", gzip.BestCompression))
+			err := w.keepResources(t.Context(), old, compressedBundle(t, "app", "a.txt", "first", gzip.BestCompression))
 			assert.Equal(t, test.fails, err != nil, "%v", err)
 			require.NotEmpty(t, asked)
 			assert.Equal(t, test.moved, strings.Contains(<-asked, "/former/"))

@@ -57,6 +57,8 @@ type Request struct {
 	Concurrency int
 	// TrustedKeys are set if the commit was verified. An unchanged Bundle gets this commit unless one of them signed its own.
 	TrustedKeys []string
+	// Equivalent has tests by the name of a Bundle. If its stored resources pass, they are kept until something else changes.
+	Equivalent map[string]func(stored []fleet.BundleResource) bool
 }
 
 // Changes lists the names of Bundles by what Sync did to them.
@@ -77,8 +79,9 @@ const (
 // writer holds what the writes of one Sync share.
 type writer struct {
 	Store
-	registry *ocistorage.Registry
-	trusted  []string
+	registry   *ocistorage.Registry
+	trusted    []string
+	equivalent map[string]func([]fleet.BundleResource) bool
 	// existing are the repository's Bundles by name, stale those of them that are no longer wanted.
 	existing map[string]*fleet.Bundle
 	stale    []*fleet.Bundle
@@ -135,7 +138,7 @@ func (s Store) Sync(ctx context.Context, req Request) (Changes, error) {
 
 func (s Store) observe(req Request) (*writer, error) {
 	registry, err := s.registryFor(req)
-	w := &writer{Store: s, registry: registry, trusted: req.TrustedKeys, incomplete: req.Incomplete, existing: map[string]*fleet.Bundle{}}
+	w := &writer{Store: s, registry: registry, trusted: req.TrustedKeys, equivalent: req.Equivalent, incomplete: req.Incomplete, existing: map[string]*fleet.Bundle{}}
 	if err != nil || req.RepoName == "" {
 		return w, err
 	}
@@ -184,7 +187,7 @@ func (w *writer) writeWithRetry(ctx context.Context, bundle *fleet.Bundle) (resu
 		}
 		if err == nil {
 			bundle = bundle.DeepCopy()
-			err = w.keepCompression(ctx, have, bundle)
+			err = w.keepResources(ctx, have, bundle)
 		}
 		if err == nil && isReplaceable(have, bundle) {
 			bundle = withRollbackOf(have, bundle)
