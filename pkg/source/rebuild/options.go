@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/bundle/sops"
 	"github.com/rancher/fleet/pkg/bundle/target"
 	"github.com/rancher/fleet/pkg/common/userfile"
 	"github.com/rancher/fleet/pkg/source/bundlereader"
@@ -105,6 +106,15 @@ func (s side) flatten(options fleet.BundleDeploymentOptions, more any) map[strin
 	helm := fleet.HelmOptions{}
 	if options.Helm != nil {
 		helm = *options.Helm
+	}
+	if s.noKeys && sops.IsEncrypted(&helm) {
+		plain, keys := sops.Split(&helm)
+		for _, files := range []map[string]sops.FileKey{keys.Files, keys.Values, keys.TemplatedValues} {
+			for name, file := range files {
+				files[name] = sops.FileKey{Variants: file.Variants}
+			}
+		}
+		helm = *keys.AddTo(plain)
 	}
 	values := s.defaults
 	if helm.Values != nil {

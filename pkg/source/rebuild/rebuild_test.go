@@ -17,6 +17,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/bundle/content"
+	"github.com/rancher/fleet/pkg/bundle/sops"
 	"github.com/rancher/fleet/pkg/bundle/target"
 	"github.com/rancher/fleet/pkg/common/userfile/userfiletest"
 	"github.com/rancher/fleet/pkg/helmdeployer/render"
@@ -158,6 +159,26 @@ func TestValuesAndResourcesOutsideTheBundle(t *testing.T) {
 	assert.Empty(t, differences(t, changed, bundle, nil))
 	changed["templates/a.yaml"] = configMap
 	assert.Contains(t, differences(t, changed, bundle, nil), "the stored files cannot be read")
+}
+
+func TestAPreviewComparesEncryptedFilesWithoutTheirKeys(t *testing.T) {
+	withKeys := func(key []byte, names ...string) *fleet.Bundle {
+		bundle, entries := storedAs(t, "", files{"Chart.yaml": appChart}), map[string]sops.FileKey{}
+		for _, name := range names {
+			entries[name] = sops.FileKey{Key: key}
+		}
+		bundle.Spec.Helm = sops.Keys{Files: entries, Values: entries, TemplatedValues: entries}.AddTo(nil)
+		return bundle
+	}
+	stored := Stored{"app": {spec: &withKeys([]byte("key"), "a.yaml", "b.yaml").Spec}}
+	opts := bundlereader.Options{Decryption: &fleet.Decryption{}}
+	compare := func(names ...string) string {
+		return stored.Compare(bundlereader.Result{Bundles: []*fleet.Bundle{withKeys(nil, names...)}}, opts)["app"]
+	}
+	assert.Empty(t, compare("a.yaml", "b.yaml"))
+	assert.Contains(t, compare("a.yaml"), `files.b\.yaml`)
+	opts.DecryptionKeys = map[string][]byte{}
+	assert.NotEmpty(t, compare("a.yaml", "b.yaml"), "the hub compares the keys")
 }
 
 func TestUpstreamsChartLayoutIsKeptWhileTheFilesAreEqual(t *testing.T) {

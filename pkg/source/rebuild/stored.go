@@ -165,7 +165,8 @@ func (s *storedBundle) isPlaceholder() bool {
 }
 
 func (s *storedBundle) compare(built *fleet.Bundle, ignored bundlereader.Ignored, opts bundlereader.Options) (differences []string) {
-	before, after := side{spec: s.spec}, side{spec: &built.Spec}
+	noKeys := opts.Decryption != nil && opts.DecryptionKeys == nil
+	before, after := side{spec: s.spec, noKeys: noKeys}, side{spec: &built.Spec, noKeys: noKeys}
 	if s.resourcesErr != nil {
 		if manifest, err := content.New(built.Spec.Resources); err != nil || manifest.ID() != s.spec.ContentsID {
 			differences = append(differences, "the stored files cannot be read: "+s.resourcesErr.Error())
@@ -199,4 +200,6 @@ type side struct {
 	defaultsText []byte
 	// noValues leaves Helm values out.
 	noValues bool
+	// noKeys compares only the names and users of encrypted files, because a preview does not open their data keys.
+	noKeys bool
 }
