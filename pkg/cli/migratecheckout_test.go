@@ -75,6 +75,27 @@ func TestMigrateCheckReportsWhatOnlyTargetingAndRenderingFind(t *testing.T) {
 	}
 }
 
+func TestMigrateCheckRendersTheRebuiltChart(t *testing.T) {
+	h, commit := newHubOfEarlierRelease(t), strings.Repeat("a", 40)
+	h.hosts("shop", map[string]string{"env": "prod"})
+	inheritedRepo(h, commit, nil)
+	const chart = "{apiVersion: v2, name: app, version: 1.0.0}"
+	for file, want := range map[string]string{"prod": "it is in helm.valuesFiles", "other": "Blockers: 0"} {
+		template, dir := `# {{ .Files.Get (print "`+file+`" ".yaml") }}`, t.TempDir()
+		h.put("Bundle", aBundle("", func(b *fleet.Bundle) {
+			b.Labels = map[string]string{fleet.RepoLabel: "app"}
+			b.Spec.Resources = []fleet.BundleResource{{Name: "Chart.yaml", Content: chart}, {Name: "templates/a.yaml", Content: template}}
+		}))
+		require.NoError(t, os.CopyFS(dir, fstest.MapFS{
+			".git/HEAD": {Data: []byte(commit)}, "fleet.yaml": {Data: []byte("helm: {valuesFiles: [prod.yaml]}")}, "prod.yaml": {Data: []byte("{}")},
+			"Chart.yaml": {Data: []byte(chart)}, "templates/a.yaml": {Data: []byte(template)},
+		}))
+		_, out, errOut := typed("migrate", "check", dir)
+		assert.Contains(t, strings.Join(strings.Fields(out), " "), want, errOut)
+		assert.NotContains(t, out, "BundleHeld")
+	}
+}
+
 func TestMigrateAccept(t *testing.T) {
 	h := newDeliveryHub(t)
 	inheritedRepo(h, "", map[string]string{rebuild.HeldAnnotation: "why", "other": "kept"})

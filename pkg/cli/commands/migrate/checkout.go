@@ -85,7 +85,8 @@ func checkoutsOf(repo *fleet.GitRepo, all []*localCheckout) (found []*localCheck
 }
 
 // compareCheckout runs the comparison that precedes a GitRepo's first sync, and reports whether it had a checkout for that.
-func compareCheckout(ctx context.Context, h *hub.Client, repo *fleet.GitRepo, all []*localCheckout, report *migrate.Report) bool {
+// It adds the resources to rebuilt that may fail to render, although their Bundle is not frozen.
+func compareCheckout(ctx context.Context, h *hub.Client, repo *fleet.GitRepo, all []*localCheckout, rebuilt map[hub.Ref][]fleet.BundleResource, report *migrate.Report) bool {
 	candidates, certain := checkoutsOf(repo, all)
 	if len(candidates) == 0 {
 		return false
@@ -112,7 +113,13 @@ func compareCheckout(ctx context.Context, h *hub.Client, repo *fleet.GitRepo, al
 		for _, err := range result.Errors {
 			report.Add(migrate.Blocker, "FleetYAMLRejected", object, "The next sync would fail: "+err.Error())
 		}
-		for name, differences := range stored.Compare(*result, opts) {
+		held := stored.Compare(*result, opts)
+		for _, built := range result.Bundles {
+			if held[built.Name] == "" && rebuild.HasLeftOut(built) {
+				rebuilt[hub.RefOf(built)] = built.Spec.Resources
+			}
+		}
+		for name, differences := range held {
 			report.Add(migrate.Blocker, "BundleHeld", "Bundle "+repo.Namespace+"/"+name,
 				"The Bundle would deploy differently, and is frozen after the "+report.Operation()+" until you correct the files or accept the change: "+differences)
 		}

@@ -115,13 +115,13 @@ func checkHub(c *cli.Context, h *hub.Client, checkouts []*localCheckout, report 
 			report.Cluster(cluster, kubeconfigProblem(ctx, h, cluster), time.Now())
 		}
 	}
-	repos := map[hub.Ref]*fleet.GitRepo{}
+	repos, rebuilt := map[hub.Ref]*fleet.GitRepo{}, map[hub.Ref][]fleet.BundleResource{}
 	reader := hub.NewFactReader(h)
 	reader.UseClusters(clusters)
 	return errors.Join(
 		checkUpstreamKinds(ctx, h, sharded, report),
 		eachIfServed(ctx, h, fleet.GitRepoResourceName, func(repo *fleet.GitRepo) {
-			report.GitRepo(repo, compareCheckout(ctx, h, repo, checkouts, report))
+			report.GitRepo(repo, compareCheckout(ctx, h, repo, checkouts, rebuilt, report))
 			report.Shard("GitRepo", repo, sharded)
 			repos[hub.RefOf(repo)] = repo
 		}),
@@ -142,7 +142,7 @@ func checkHub(c *cli.Context, h *hub.Client, checkouts []*localCheckout, report 
 			}
 			report.Bundle(facts)
 			if len(facts.Unknown) == 0 {
-				checkRendering(ctx, facts.Facts, report)
+				checkRendering(ctx, facts.Facts, rebuilt[hub.RefOf(b)], report)
 			}
 			report.Shard("Bundle", b, sharded)
 		}),

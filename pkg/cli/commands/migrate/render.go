@@ -15,10 +15,14 @@ import (
 )
 
 // checkRendering reports input that upstream Fleet drops, and for which our agent fails. It renders each combination of folders
-// and chart for one cluster. Other errors may come from what only a cluster knows, such as valuesFrom.
-func checkRendering(ctx context.Context, facts target.Facts, report *migrate.Report) {
+// and chart for one cluster. Other errors may come from what only a cluster knows, such as valuesFrom. resources may be nil, or those
+// that the Bundle's next version will have.
+func checkRendering(ctx context.Context, facts target.Facts, resources []fleet.BundleResource, report *migrate.Report) {
 	bundle := facts.Bundle
-	manifest, err := content.New(bundle.Spec.Resources)
+	if resources == nil {
+		resources = bundle.Spec.Resources
+	}
+	manifest, err := content.New(resources)
 	if err != nil {
 		return
 	}
