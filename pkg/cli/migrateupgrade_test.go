@@ -33,7 +33,7 @@ func (h *testHub) installEarlierRelease() {
 		TypeMeta:   metav1.TypeMeta{APIVersion: "apps/v1", Kind: "Deployment"},
 		ObjectMeta: metav1.ObjectMeta{Namespace: names.DefaultSystemNamespace, Name: names.ControllerDeployment},
 	}
-	d.Spec.Template.Spec.Containers = []corev1.Container{{Name: "fleet-controller", Ports: []corev1.ContainerPort{{Name: "health"}}}}
+	d.Spec.Template.Spec.Containers = []corev1.Container{{Name: "fleet-controller", Image: "rancher/fleet:v0.11.0", Ports: []corev1.ContainerPort{{Name: "health"}}}}
 	h.Put(d)
 }
 
@@ -204,6 +204,14 @@ func TestUpgradeCheckNamesKubeconfigsOfAnotherWorkspace(t *testing.T) {
 
 	h.identify("jane", forbids("secrets"))
 	assert.Contains(t, upgradeFindings(t, 1), "NotChecked Cluster team/theirs")
+}
+
+func TestUpgradeCheckNamesMirrorsWhoseImageIsRenamed(t *testing.T) {
+	h := newHubOfEarlierRelease(t)
+	for name, mirror := range map[string]string{"direct": "", "site": "site.example.net"} {
+		h.put("Cluster", aCluster("team", name, func(c *fleet.Cluster) { c.Spec.PrivateRepoURL = mirror }))
+	}
+	assert.Equal(t, []string{"AgentImageRenamed Cluster team/site"}, upgradeFindings(t, 0))
 }
 
 func TestUpgradeCheckNamesProxyPasswordsWithoutQuotingThem(t *testing.T) {

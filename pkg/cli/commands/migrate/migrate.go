@@ -110,6 +110,7 @@ func checkHub(c *cli.Context, h *hub.Client, checkouts []*localCheckout, report 
 		byAgentBundle[hub.Ref{Workspace: cluster.Namespace, Name: names.AgentBundle(cluster.Name)}] = cluster
 		if report.IsUpgrade {
 			report.ProxyPassword(cluster)
+			report.AgentMirror(cluster)
 			checkSharedKubeconfig(ctx, h, cluster, report)
 		} else {
 			report.Cluster(cluster, kubeconfigProblem(ctx, h, cluster), time.Now())

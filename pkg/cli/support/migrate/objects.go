@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -24,6 +25,7 @@ func (r *Report) Hub(controller *appsv1.Deployment, kubernetes string) {
 	case slices.ContainsFunc(containers, func(c corev1.Container) bool { return c.Name == "fleet-cleanup" }):
 	case slices.ContainsFunc(containers, isOwnController):
 		r.IsUpgrade = true
+		r.hasFormerImage = slices.ContainsFunc(containers, func(c corev1.Container) bool { return strings.HasPrefix(c.Image, "rancher/fleet:") })
 		r.Add(Info, "Upgrade", object, "The hub does not run upstream Fleet, so this report is about an upgrade to this CLI's release. "+
 			`It cannot see what only the clusters or your scripts show: also read "Before you upgrade" in the changelog`)
 	default:

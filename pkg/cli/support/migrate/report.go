@@ -32,6 +32,8 @@ type Report struct {
 	Findings []Finding `json:"findings"`
 	// IsUpgrade is set by Hub if the hub runs a release of this project, and not upstream Fleet.
 	IsUpgrade bool `json:"-"`
+	// hasFormerImage is set by Hub if the hub has the default image name of earlier releases, and no mirror.
+	hasFormerImage bool
 }
 
 // Operation is the word for what the report prepares.

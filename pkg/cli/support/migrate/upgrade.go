@@ -33,6 +33,14 @@ func (r *Report) ProxyPassword(c *fleet.Cluster) {
 	}
 }
 
+// AgentMirror reports a mirror in which the agent's image gets another name.
+func (r *Report) AgentMirror(c *fleet.Cluster) {
+	if mirror := agentoptions.Registry(c.Spec.PrivateRepoURL); mirror != "" && r.hasFormerImage {
+		r.Add(Warning, "AgentImageRenamed", ref("Cluster", c), fmt.Sprintf("The default image is no longer rancher/fleet-agent. "+
+			"Copy the new one to %.120s/fleet-agent, or set agentImage.repository", mirror))
+	}
+}
+
 // SharedKubeconfig reports a kubeconfig Secret in another namespace that its label reserves for another workspace.
 func (r *Report) SharedKubeconfig(c *fleet.Cluster, secret *corev1.Secret) {
 	if registration.AllowedSecretNamespace(c.Namespace, secret.Namespace) && !registration.MayUseSecret(c.Namespace, secret) {
