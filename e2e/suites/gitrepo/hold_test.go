@@ -95,7 +95,7 @@ func TestInheritedBundlesThatBuildDifferentlyAreHeld(t *testing.T) {
 	assert.False(t, stage.IsTrue(f.awaitStalled("RemoteUnavailable").Conditions, "BundlesHeld"), "an outage is no reason to hold")
 	f.server.Use(nil)
 	f.await(func(s *fleet.GitRepoStatus) bool { return s.Commit == second })
-	assert.Regexp(t, `Bundle app-fixed: commit \w+ now builds differently: old.yaml \(removed\)`, f.awaitHeld("3"))
+	assert.Regexp(t, `Bundle app-fixed: commit \w+ now builds differently: old.yaml \(listed in \.fleetignore\)`, f.awaitHeld("3"))
 	assert.Equal(t, map[string]string{"app-same": second, "app-fixed": first, "app-accepted": first, "app-later": first}, f.commits())
 
 	third := f.push(gittest.Files{"fixed/.fleetignore": "", "later": ""})
