@@ -118,6 +118,9 @@ func (s *Supervisor) maintainLink(ctx context.Context) error {
 		a, ok = hubaddress.Parse(last.annotation)
 	}
 	s.tightenTrust(ctx, a.CAOnly && s.mayTighten)
+	if ok && !a.CAOnly && s.isTightened {
+		return s.restoreSystemStore(ctx) // the write starts the next pass
+	}
 	if ok && (a.RecoveryURL != c.fallback.RecoveryURL || !a.HubKey.Equal(c.fallback.HubKey)) {
 		c.fallback.RecoveryURL, c.fallback.HubKey = a.RecoveryURL, a.HubKey
 		if err := s.store.writeCredential(ctx, c.data()); err != nil {

@@ -33,10 +33,10 @@ func (s *Supervisor) observe(ctx context.Context) (observed, error) {
 		return observed{}, err
 	}
 	s.observeConfig(snap.config)
-	if snap.isTightened() {
+	if s.isTightened = snap.isTightened(); s.isTightened {
 		s.settings.TLSMode = ""
 	}
-	s.mayTighten = snap.hasSystemStoreByDefault && !snap.isTightened()
+	s.mayTighten = snap.hasSystemStoreByDefault && !s.isTightened
 	s.observeCredential(snap.credential)
 	s.observeBootstrap(snap.bootstrap)
 	s.retestIfBootstrapRepeated()

@@ -74,8 +74,8 @@ type Supervisor struct {
 	settings  *settings
 	current   currentCredential
 	bootstrap bootstrap
-	// mayTighten means that the settings have the TLS mode system-store only by default.
-	mayTighten bool
+	// mayTighten means that the settings have the TLS mode system-store only by default, and isTightened that the agent has given it up.
+	mayTighten, isTightened bool
 	// answered is the id of the bootstrap Secret for which the credential was issued or last tested.
 	answered string
 	// unsaved is a new credential that is not stored yet.

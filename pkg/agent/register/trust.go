@@ -81,6 +81,15 @@ func (s *Supervisor) tightenTrust(ctx context.Context, isDue bool) {
 	})
 }
 
+// restoreSystemStore returns to the ConfigMap's mode, for a hub that asks for system-store again.
+func (s *Supervisor) restoreSystemStore(ctx context.Context) error {
+	return s.store.write(ctx, names.AgentCredentialStore, func(secret *corev1.Secret) bool {
+		_, isRecorded := secret.Annotations[registration.CAVerifiedAnnotation]
+		delete(secret.Annotations, registration.CAVerifiedAnnotation)
+		return isRecorded
+	})
+}
+
 // tryCA returns an error if it has no answer yet.
 func (s *Supervisor) tryCA(ctx context.Context, c storedCredential) error {
 	_, err := s.testCredentialOnce(ctx, c, "")

@@ -88,6 +88,14 @@ func TestAgentTightensItsTrustWhenTheHubAllowsIt(t *testing.T) {
 		defer a.mu.Unlock()
 		return len(a.sessions) == 2 && a.working
 	})
+
+	a.announce(hubaddress.Announcement{})
+	w.eventually("it follows the hub back to system-store", func() bool {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		return len(a.sessions) == 3 && a.working
+	})
+	assert.False(t, isTightened())
 }
 
 func TestAgentReportsNoProxyPassword(t *testing.T) {
