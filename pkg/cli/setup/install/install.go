@@ -82,7 +82,7 @@ func checkedValues(ctx context.Context, client *userclient.Client, hub *helmclie
 	values := hubValues(previous, o.Values, client.Config.Host, func(address string) []byte { return verifiedCA(ctx, client.Config, ca, address) })
 	if needsSystemStore(ctx, hub.Current, values) {
 		values[tlsModeValue] = config.TLSSystemStore
-		o.Logf("Warning: only the system's roots verify %s, and apiServerCA does not, so the hub keeps agentTLSMode %s. "+
+		o.Logf("Warning: only the system's roots verify %s, and apiServerCA does not, so the hub uses agentTLSMode %s. "+
 			"If its certificate is a public one, run this command again with --set apiServerCA=,agentTLSMode=.", text(values, registration.KeyAPIServerURL), config.TLSSystemStore)
 	}
 	if err := checkImages(hub.Current, hubChart, values); err != nil {

@@ -32,13 +32,21 @@ func verifiedCA(ctx context.Context, kubeconfig *rest.Config, ca []byte, address
 	return ca
 }
 
-// needsSystemStore reports whether a hub has relied on the former default, so that new agents could no longer connect. Removing
-// its CA instead would import every cluster again.
+// needsSystemStore reports whether agents could not connect with the CA that an existing hub keeps. Removing that instead would
+// import every cluster again, also those with their own route.
 func needsSystemStore(ctx context.Context, current *release.Release, values chartutil.Values) bool {
-	_, hasMode := values[tlsModeValue]
-	if hasMode || current == nil || current.Chart == nil || text(current.Chart.Values, tlsModeValue) != config.TLSSystemStore {
+	if !needsProbe(current, values) {
 		return false
 	}
 	probe, ca := clientconfig.Probe{Address: text(values, registration.KeyAPIServerURL)}, []byte(text(values, registration.KeyAPIServerCA))
 	return clientconfig.IsUntrusted(probe.Run(ctx, "", ca)) && probe.Run(ctx, config.TLSSystemStore, ca) == nil
+}
+
+// needsProbe reports whether a hub without a mode loses the former default, or keeps its CA for a new address.
+func needsProbe(current *release.Release, values chartutil.Values) bool {
+	if _, hasMode := values[tlsModeValue]; hasMode || current == nil || current.Chart == nil {
+		return false
+	}
+	keeps := func(key string) bool { return text(current.Config, key) == text(values, key) }
+	return text(current.Chart.Values, tlsModeValue) == config.TLSSystemStore || keeps(registration.KeyAPIServerCA) && !keeps(registration.KeyAPIServerURL)
 }

@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"helm.sh/helm/v3/pkg/chart"
+	"helm.sh/helm/v3/pkg/release"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/util/cert"
 )
@@ -42,5 +44,22 @@ func TestTheKubeconfigsCAIsSuppliedOnlyIfItVerifiesTheAddress(t *testing.T) {
 		"no answer, and another name":             {strings.Replace(closed.URL, "127.0.0.1", "localhost", 1), nil},
 	} {
 		assert.Equal(t, test.want, verifiedCA(t.Context(), &rest.Config{Host: apiServer.URL}, ca, test.address), name)
+	}
+}
+
+func TestAnExistingHubIsProbedIfItsCAMayNoLongerSuffice(t *testing.T) {
+	const installed = "apiServerURL: old, apiServerCA: ca"
+	for name, test := range map[string]struct {
+		defaults, values string
+		want             bool
+	}{
+		"the former default":        {"agentTLSMode: system-store", installed, true},
+		"a new address":             {"", "apiServerURL: new, apiServerCA: ca", true},
+		"no change":                 {"", installed, false},
+		"a new address with its CA": {"", "apiServerURL: new, apiServerCA: other", false},
+		"a new address with a mode": {"", "apiServerURL: new, apiServerCA: ca, agentTLSMode: strict", false},
+	} {
+		current := &release.Release{Chart: &chart.Chart{Values: parse(t, test.defaults)}, Config: parse(t, installed)}
+		assert.Equal(t, test.want, needsProbe(current, parse(t, test.values)), name)
 	}
 }
