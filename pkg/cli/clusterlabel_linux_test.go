@@ -9,6 +9,9 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 )
 
 // answerOnTerminal makes standard input a pseudo-terminal on which text was typed.
@@ -34,6 +37,11 @@ func TestClusterAddPreviewsLabelsAndAsksBeforeAnUninstall(t *testing.T) {
 	h := hubWithLabels(t)
 	const add, preview = "cluster add a --label env=dev", "change env=prod to env=dev, leave group prod ACTION BUNDLE CLUSTERS NOTE uninstall fleet-default/app"
 	answer(t, "no\n")
+	assert.NotContains(t, commandOutput(t, 1, add), "--yes", "nothing is installed before the first join")
+	joined := stored[fleet.Cluster](h, "Cluster", "fleet-default", "a")
+	joined.Status.Agent.LastSeen = metav1.NewTime(now)
+	h.put("Cluster", joined)
+	h.Reset()
 	out := commandOutput(t, 1, add)
 	assert.Contains(t, out, preview)
 	assert.Contains(t, out, "nothing was changed: answer yes, or pass --yes")

@@ -18,6 +18,7 @@ import (
 	"github.com/rancher/fleet/pkg/cli/flags"
 	"github.com/rancher/fleet/pkg/cli/hub"
 	"github.com/rancher/fleet/pkg/cli/output"
+	"github.com/rancher/fleet/pkg/registration/enrollment"
 )
 
 const flagOverwrite = "overwrite"
@@ -198,7 +199,7 @@ func writeLabels(c *cli.Context, h *hub.Client, clusters []*fleet.Cluster, edit 
 	return errors.Join(failed...)
 }
 
-// previewAddedLabels shows what `fleet cluster add --label` changes on a Cluster that exists.
+// previewAddedLabels shows what `fleet cluster add --label` changes on a Cluster that has joined.
 func previewAddedLabels(c *cli.Context, ref hub.Ref, added map[string]string) error {
 	if len(added) == 0 {
 		return nil
@@ -213,7 +214,7 @@ func previewAddedLabels(c *cli.Context, ref hub.Ref, added map[string]string) er
 	}
 	// The registration reports why a Cluster cannot be read.
 	cluster, _ := hub.Get[fleet.Cluster](c.Context, h.Raw(), hub.Clusters, ref)
-	if cluster == nil || !edit.changes(cluster) {
+	if cluster == nil || !enrollment.HasJoined(cluster) || !edit.changes(cluster) {
 		return nil
 	}
 	preview, err := previewLabels(c.Context, h, []*fleet.Cluster{cluster}, edit)
