@@ -260,6 +260,33 @@ func TestNamespaceIsRetainedForAnUndeclaredClaim(t *testing.T) {
 	assert.Equal(t, "false", w.Object("Namespace", "", "db").GetLabels()[cluster.PruneLabel], "it is not drift")
 }
 
+func TestNamespaceThatCannotBeCheckedIsDeletedLater(t *testing.T) {
+	deleted := releasedIn("shop", declaring("web"))
+	deleted.Options.DeleteNamespace = true
+	for name, job := range map[string]Job{"declared": declaring("web", "shop"), "deleteNamespace": deleted} {
+		for _, retentionIsOff := range []bool{false, true} {
+			w := newNamespaceWorld(t)
+			w.deploy(job)
+			guards, retained := retaining()
+			if retentionIsOff {
+				guards = Safeguards{DeleteVolumes: true, RetainConfig: guards.RetainVolumes}
+			}
+			w.breaks(func(rw http.ResponseWriter, r *http.Request) bool {
+				if onPath(r, "/apis/example.com/") {
+					kubetest.Fail(rw, http.StatusServiceUnavailable, metav1.StatusReasonServiceUnavailable, "unavailable")
+				}
+				return onPath(r, "/apis/example.com/")
+			})
+			require.NoError(t, w.d.Uninstall(t.Context(), guards, "web"))
+			require.Contains(t, retained.volumes, "shop", name)
+			assertExpiry(t, w.d, guards, retained.volumes["shop"], VolumeInUse, "cannot check what it holds")
+			w.breaks(nil)
+			assertExpiry(t, w.d, guards, retained.volumes["shop"], VolumeGone, "")
+			assert.False(t, w.has("Namespace", "", "shop"), name)
+		}
+	}
+}
+
 func TestClaimsOfAStatefulSetOutliveIt(t *testing.T) {
 	w := newWorld(t)
 	d := w.deployer()

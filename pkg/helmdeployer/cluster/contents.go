@@ -90,6 +90,7 @@ func (c *Client) observeContents(s *step) error {
 	found, err := c.findProtectedIn(s)
 	if s.facts.protectedContent = found; found == "" && err != nil {
 		s.facts.uncheckedContent = err.Error()
+		s.facts.canCheckLater = s.facts.isNamespace && !apierrors.IsForbidden(err) && c.volumeStore() != nil
 		if s.facts.isNamespace && apierrors.IsForbidden(err) { // the error names only the first
 			s.facts.uncheckedContent = "it needs list on every namespaced kind: " + err.Error()
 		}
