@@ -200,6 +200,25 @@ func TestRunningJob(t *testing.T) {
 			l.wait(deadline + time.Minute)
 			l.expect("v2 v1")
 		},
+		"a rollback by command returns to that version too": func(l *lab) {
+			l.setJob("canary", true)
+			l.setJob("prod", true)
+			l.push("v2", "")
+			l.expectOutcome(fleet.RevisionReady)
+			l.push("bad", "")
+			require.True(l.t, l.rollBack(0, false))
+			l.settle()
+			l.expect("v2 v2")
+		},
+		"with a deadline, its version is good once it is replaced": func(l *lab) {
+			l.setJob("prod", true)
+			l.push("v2", "progressDeadline: 1h")
+			l.expectOutcome(fleet.RevisionProgressing)
+			l.push("bad", "progressDeadline: 1h")
+			require.True(l.t, l.rollBack(0, false))
+			l.settle()
+			l.expect("v2 v2")
+		},
 		"it does not make its cluster broken": func(l *lab) {
 			l.setJob("canary", true)
 			l.push("v2", "maxUnavailable: 0")
