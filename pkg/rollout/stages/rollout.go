@@ -51,8 +51,13 @@ type Plan struct {
 func Rollout(bundle *fleet.Bundle, unsorted []Placement) (Plan, error) {
 	// A Placement is large, and each plan calls this several times for all clusters.
 	placements := make([]*Placement, len(unsorted))
+	waitsForJobs := bundle.Spec.RolloutStrategy != nil && len(bundle.Spec.RolloutStrategy.Partitions) > 0
 	for i := range unsorted {
 		placements[i] = &unsorted[i]
+		if !waitsForJobs && bdstatus.RunningJob(unsorted[i].Deployment) != "" {
+			placements[i] = new(unsorted[i])
+			placements[i].Deployment = bdstatus.WithoutRunningJob(unsorted[i].Deployment)
+		}
 	}
 	slices.SortFunc(placements, func(a, b *Placement) int {
 		return cmp.Or(cmp.Compare(a.Cluster.Namespace, b.Cluster.Namespace), cmp.Compare(a.Cluster.Name, b.Cluster.Name))
@@ -88,6 +93,8 @@ type rollout struct {
 	maxNew     int
 	// maxNewWait is formatted once for all clusters that wait for maxNew.
 	maxNewWait string
+	// jobWait continues the message of a limit, if a running Job makes a cluster unavailable.
+	jobWait string
 	// max are the limits of the partitions.
 	max   []int
 	steps []target.Step
@@ -118,6 +125,9 @@ func newRollout(bundle *fleet.Bundle, placements []*Placement) (*rollout, error)
 	for _, placement := range placements {
 		if placement.unavailable() {
 			r.plan.Unavailable++
+			if job := bdstatus.RunningJob(placement.Deployment); job != "" && r.jobWait == "" {
+				r.jobWait = fmt.Sprintf("; cluster %s: %s", placement.Key(), job)
+			}
 		}
 		if placement.waitsReady() {
 			r.plan.Waiting++
@@ -193,9 +203,9 @@ func (r *rollout) step(m, part int, using *int) {
 	most := max(r.max[part], 1)
 	switch {
 	case r.using >= r.plan.MaxUnavailable:
-		step.Wait = fmt.Sprintf("unavailable clusters: %d (limit %d)", r.using, r.plan.MaxUnavailable)
+		step.Wait = fmt.Sprintf("unavailable clusters: %d (limit %d)%s", r.using, r.plan.MaxUnavailable, r.jobWait)
 	case *using >= most:
-		step.Wait = fmt.Sprintf("unavailable clusters in partition %q: %d (limit %d)", r.partitions[part].name, *using, most)
+		step.Wait = fmt.Sprintf("unavailable clusters in partition %q: %d (limit %d)%s", r.partitions[part].name, *using, most, r.jobWait)
 	default:
 		step.Promote = true
 		if !placement.Offline {
@@ -233,8 +243,8 @@ func (r *rollout) create(m int) bool {
 
 // halt says what the partitions after this one wait for.
 func (r *rollout) halt(i int) {
-	wait := fmt.Sprintf("partition %q is rolled out first; its clusters that are outdated or not ready: %d (limit %d)",
-		r.partitions[i].name, r.unfinished(i), r.max[i])
+	wait := fmt.Sprintf("partition %q is rolled out first; its clusters that are outdated or not ready: %d (limit %d)%s",
+		r.partitions[i].name, r.unfinished(i), r.max[i], r.jobWait)
 	r.waits(wait)
 	for _, later := range r.partitions[i+1:] {
 		for _, m := range later.members {

@@ -180,10 +180,16 @@ func TestRunningJob(t *testing.T) {
 			l.settle()
 			assert.Nil(l.t, conditions.GetCondition(l.status().Conditions, bdstatus.ConditionJobRunning))
 		},
-		"it counts toward maxUnavailable, except in a rollback": func(l *lab) {
+		"without partitions, maxUnavailable does not wait for it": func(l *lab) {
 			l.setJob("canary", true)
 			l.push("v2", "maxUnavailable: 1")
+			l.expect("v2 v2")
+		},
+		"in a partition, it counts toward maxUnavailable, except in a rollback": func(l *lab) {
+			l.setJob("canary", true)
+			l.push("v2", "maxUnavailable: 1, partitions: [{clusterSelector: {}}]")
 			l.expect("v2 v1")
+			assert.Contains(l.t, l.readyMessage(), "(limit 1); cluster ws/canary: Job shop/migrate is still running")
 			l.setJob("canary", false)
 			l.settle()
 			l.expect("v2 v2")
