@@ -90,3 +90,15 @@ func TestRollbackTakesBackItsObjects(t *testing.T) {
 	mustDeploy(ctx, t, d, first)
 	assert.Equal(t, "first", w.data("db")["key"])
 }
+
+func TestRollbackAcceptsAnObjectThatIsDeclaredTwice(t *testing.T) {
+	w, ctx := newWorld(t), t.Context()
+	d, twice := w.deployer(), raw("app", configMap("a", "first"), configMap("a", "last"))
+	mustDeploy(ctx, t, d, raw("app", configMap("a", "bad")))
+	_, err := d.Deploy(ctx, deleting, twice)
+	require.ErrorContains(t, err, "declared differently")
+
+	twice.Rollback = true
+	mustDeploy(ctx, t, d, twice)
+	assert.Equal(t, "last", w.data("a")["key"])
+}

@@ -92,3 +92,20 @@ func TestOnlyTheClusterWithAnAlteredLabelFails(t *testing.T) {
 	assert.Equal(t, "a", refusals[0].Cluster.Name)
 	assert.ErrorIs(t, refusals[0].Err, ErrAlteredValue)
 }
+
+func TestOnlyAClusterThatHasTheBundleReturnsToAnAlteredValue(t *testing.T) {
+	b := bundle(everyone())
+	b.Spec.Helm = &fleet.HelmOptions{TemplateValues: map[string]string{"monitoring": "${ .ClusterLabels.monitoring }"}}
+	facts := Facts{
+		Bundle: b, Clusters: []*fleet.Cluster{cluster("old", "monitoring", "off"), cluster("new", "monitoring", "off")},
+		DeployedID: func(c *fleet.Cluster) string { return map[string]string{"old": "s-2:a"}[c.Name] },
+	}
+	targets, _ := Find(facts, "")
+	assert.Empty(t, targets, "a new version")
+
+	facts.Earlier = &b.Spec
+	targets, _ = Find(facts, "")
+	require.Len(t, targets, 1)
+	assert.Equal(t, "old", targets[0].Cluster.Name)
+	assert.Equal(t, map[string]any{"monitoring": false}, targets[0].Options.Helm.Values.Data)
+}

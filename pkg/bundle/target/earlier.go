@@ -16,6 +16,12 @@ func (c *compiled) compileEarlier(facts Facts) {
 	c.earlier.entries = append(c.earlier.entries, entry{customizes: true})
 }
 
+// mayReturn reports whether a cluster that has the bundle gets a stored revision. An earlier release may have deployed that with
+// mistakes which are refused now, and it cannot be corrected.
+func (c *compiled) mayReturn(cluster *fleet.Cluster) bool {
+	return c.earlier != nil && c.deployedID != nil && c.deployedID(cluster) != ""
+}
+
 // versionFor returns the options of a targeted cluster. During a rollback, they are what the earlier spec gave it. If that
 // did not target the cluster, they come from its target of the same name, or from its only target.
 func (c *compiled) versionFor(cluster *fleet.Cluster, d decision, manifestID string) *version {

@@ -27,8 +27,8 @@ type Facts struct {
 	Policies []*fleet.Policy
 	// Earlier is the spec that a rollback returns to, or nil. Bundle then selects the clusters, and Earlier has their options.
 	Earlier *fleet.BundleSpec
-	// DeployedID returns the spec.deploymentID of a cluster's BundleDeployment, or "". It may be nil. It is called only for
-	// templates in the namespace metadata and in folders: a cluster that has their text from an earlier release is not refused.
+	// DeployedID returns the spec.deploymentID of a cluster's BundleDeployment, or "". It may be nil. It is called only before
+	// a refusal: a cluster may keep, or return to, what an earlier release has deployed.
 	DeployedID func(*fleet.Cluster) string `json:"-"`
 }
 

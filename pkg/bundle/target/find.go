@@ -76,6 +76,9 @@ func (c *compiled) find(cluster *fleet.Cluster, manifestID string) (*Target, *Re
 	if v.err != nil {
 		return refuse(v.err)
 	}
+	if v.mistyped != nil && !c.mayReturn(cluster) {
+		return refuse(v.mistyped)
+	}
 	t := &Target{Cluster: cluster, Options: v.options, DeploymentID: v.id}
 	helm := *v.options.Helm
 	t.Options.Helm = &helm

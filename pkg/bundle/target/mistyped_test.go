@@ -80,3 +80,8 @@ func TestAMissingFolderIsJudgedOnce(t *testing.T) {
 	assert.Empty(t, refusals(written("production"), &written("prod").Spec), "a rollback of the mistake")
 	assert.Len(t, refusals(written("prod"), &written("production").Spec), 1, "a rollback to the mistake")
 }
+
+func TestAClusterCanReturnToAMistypedFolder(t *testing.T) {
+	b := bundleWithFolders(t, "", "yaml: {overlays: [production]}", map[string]string{"cm.yaml": "", "overlays/prod/cm.yaml": ""})
+	one(t, Facts{Bundle: b, Earlier: &b.Spec, Clusters: []*fleet.Cluster{cluster("prod")}, DeployedID: func(*fleet.Cluster) string { return "s-2:a" }})
+}

@@ -62,7 +62,7 @@ func (c *compiled) render(v *version, cluster *fleet.Cluster) (*fleet.HelmOption
 		if values, err = c.addTemplateValues(values, helm.TemplateValues, data); err != nil {
 			return nil, err
 		}
-		if err := c.checkAlteredValues(&helm, values, data); err != nil {
+		if err := c.checkAlteredValues(&helm, values, data); err != nil && !c.mayReturn(cluster) {
 			return nil, err
 		}
 	}

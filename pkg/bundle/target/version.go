@@ -1,7 +1,6 @@
 package target
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -33,6 +32,8 @@ type version struct {
 	// id is the deployment ID where all clusters have the same.
 	id  string
 	err *fieldError
+	// mistyped is the error for a folder that the options name in vain.
+	mistyped *fieldError
 }
 
 // version makes the options of the entries that a decision uses, once for all clusters that have the same values files.
@@ -50,7 +51,7 @@ func (c *compiled) version(cluster *fleet.Cluster, d decision, manifestID string
 	}
 	v := &version{options: c.merged(d, files), folders: c.folders()}
 	v.takeDataKeys()
-	v.err = cmp.Or(v.inspect(), c.checkFolderNames(&v.options))
+	v.err, v.mistyped = v.inspect(), c.checkFolderNames(&v.options)
 	if v.err == nil && !v.ofCluster() {
 		id, err := v.deploymentID(manifestID, v.options)
 		if err != nil {

@@ -30,6 +30,8 @@ type Input struct {
 	Annotations map[string]string
 	// Fetched is the chart, where it does not come with the files; see NeedsFetch.
 	Fetched *chart.Chart
+	// Rollback accepts a version that loses input. An earlier release may have deployed it, and it cannot be corrected.
+	Rollback bool
 	// Checks may be nil.
 	Checks *KustomizationChecks `json:"-"`
 }
@@ -54,6 +56,8 @@ type Bundle struct {
 	leftOut leftout.Record
 	// generatedChart is set if the bundle has no chart of its own, downloadedChart if its chart has other authors.
 	generatedChart, downloadedChart bool
+	// isRollback is Input.Rollback.
+	isRollback bool
 	// chartFolder is the folder of the chart in files.
 	chartFolder string
 	// ignoresKustomization is set by keepUpstreamStyle.
@@ -99,7 +103,7 @@ func IsRemote(chartName string) bool {
 // Prepare makes a bundle ready to be rendered. Its style follows from what is there: a chart where there is a Chart.yaml,
 // kustomize where there is a kustomization, else plain manifests.
 func Prepare(in Input) (*Bundle, error) {
-	b := &Bundle{}
+	b := &Bundle{isRollback: in.Rollback}
 	if b.leftOut, in.Files = leftout.Split(in.Files); len(in.Files) == 0 && in.Fetched == nil {
 		return nil, errors.New("the content of the bundle has no files: nothing is deployed or removed")
 	}
@@ -114,7 +118,7 @@ func Prepare(in Input) (*Bundle, error) {
 	if err := b.findChart(files, in); err != nil {
 		return nil, err
 	}
-	if err := b.checkMixedFolders(); err != nil {
+	if err := b.checkMixedFolders(); err != nil && !b.isRollback {
 		return nil, err
 	}
 	b.skipManifestsBesideChart(files)

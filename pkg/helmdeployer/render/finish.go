@@ -190,7 +190,7 @@ func (f *Finish) unique(objects []*unstructured.Unstructured, files map[*unstruc
 		case !equality.Semantic.DeepEqual(kept[i].Object, object.Object):
 			first, last := cmp.Or(files[kept[i]], kustomizeOutput), cmp.Or(files[object], kustomizeOutput)
 			twice := fmt.Sprintf("%s is declared differently in %.120q and %.120q", describe(object), first, last)
-			if f.Bundle.isOwn(first) && f.Bundle.isOwn(last) && !equality.Semantic.DeepDerivative(declaredFields(kept[i]), object.Object) {
+			if f.Bundle.canCorrect(first) && f.Bundle.canCorrect(last) && !equality.Semantic.DeepDerivative(declaredFields(kept[i]), object.Object) {
 				return nil, nil, lostInput("").Errorf("%s, and only the last one would be deployed: rename or remove one", twice)
 			}
 			warnings = append(warnings, twice+", and the last one is deployed: remove one")

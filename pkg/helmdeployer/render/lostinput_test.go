@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"helm.sh/helm/v3/pkg/chartutil"
 	"helm.sh/helm/v3/pkg/release"
 
 	"github.com/rancher/fleet/pkg/bundle/content"
@@ -92,6 +93,15 @@ func TestRenderingFailsOnlyIfInputIsLost(t *testing.T) {
 		}
 		assert.ErrorContains(t, err, test.want, name)
 		assert.Equal(t, diagnostic.LostInput, diagnostic.Of(err).Kind, name)
+
+		bundle, err := Prepare(Input{Name: "app", Files: test.files, Rollback: true})
+		if err == nil {
+			_, err = (&Finish{Bundle: bundle, Namespace: "apps", Scopes: kinds{}}).Render(t.Context(), Context{Capabilities: chartutil.DefaultCapabilities})
+		}
+		assert.NotEqual(t, diagnostic.LostInput, diagnostic.Of(err).Kind, "a rollback to %s: %v", name, err)
+		if name != "a pointer as a manifest" { // that has never been a valid manifest
+			assert.NoError(t, err, "a rollback to %s", name)
+		}
 	}
 }
 

@@ -114,14 +114,14 @@ func (r *Result) checkOutputSeparators(file, document string) error {
 	return r.failOrWarn(file, errSeparator)
 }
 
-// isOwn reports whether the authors of a bundle can correct one of its manifests or templates.
-func (b *Bundle) isOwn(file string) bool {
-	return b.generatedChart || !b.downloadedChart && !strings.Contains(file, "/charts/")
+// canCorrect reports whether the authors of a bundle can correct one of its manifests or templates.
+func (b *Bundle) canCorrect(file string) bool {
+	return !b.isRollback && (b.generatedChart || !b.downloadedChart && !strings.Contains(file, "/charts/"))
 }
 
-// failOrWarn only warns about the chart of other authors, which works as it does with Helm.
+// failOrWarn only warns in a rollback, and about the chart of other authors, which works as it does with Helm.
 func (r *Result) failOrWarn(file string, err error) error {
-	if r.finish != nil && r.finish.Bundle.isOwn(file) { // serveOutput has no Finish, and must parse all of the output
+	if r.finish != nil && r.finish.Bundle.canCorrect(file) { // serveOutput has no Finish, and must parse all of the output
 		return diagnostic.Diagnostic{Kind: diagnostic.LostInput, Err: err}
 	}
 	r.Warnings = append(r.Warnings, fmt.Sprintf("%.120q: %v", file, err))

@@ -67,7 +67,7 @@ func (b *Bundle) readManifest(budget *userfile.Budget, file content.File) error 
 	if err := checkSize(budget, file.Data); err != nil {
 		return err
 	}
-	if IsLFSPointer(file.Data) {
+	if IsLFSPointer(file.Data) && !b.isRollback {
 		return lostInput(file.Name).Errorf("%w", ErrLFSPointer)
 	}
 	if len(bytes.TrimSpace(file.Data)) == 0 {
@@ -91,7 +91,13 @@ func (b *Bundle) readManifest(budget *userfile.Budget, file content.File) error 
 	}
 	b.plain = append(b.plain, objects...)
 	if line, err := CheckManifest(file.Data); err != nil {
-		return diagnostic.Diagnostic{Kind: diagnostic.LostInput, File: file.Name, Line: line}.Errorf("line %d: %w", line, err)
+		if !b.isRollback {
+			return diagnostic.Diagnostic{Kind: diagnostic.LostInput, File: file.Name, Line: line}.Errorf("line %d: %w", line, err)
+		}
+		b.warnf("%.120q: line %d: %v", file.Name, line, err)
+		if errors.Is(err, errSeparator) { // its other objects must not be pruned
+			b.skipped = append(b.skipped, file)
+		}
 	}
 	if len(skipped) == 0 {
 		return nil
