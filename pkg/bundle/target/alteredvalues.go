@@ -174,7 +174,8 @@ var action = lazyregexp.New(`\$\{.*?\}`)
 func (v templatedValue) checkChange(output string, inputs []templateInput) error {
 	// A template prints a large float with an exponent.
 	number, err := strconv.ParseFloat(output, 64)
-	if printed(v.result) == output || err == nil && fmt.Sprint(number) == output {
+	_, isBoolean := v.result.(bool)
+	if printed(v.result) == output || isBoolean && strings.EqualFold(printed(v.result), output) || err == nil && fmt.Sprint(number) == output {
 		return nil
 	}
 	switch v.result.(type) {
@@ -202,7 +203,7 @@ func (v templatedValue) checkChange(output string, inputs []templateInput) error
 			change += fmt.Sprintf(" to %.60s", encoded)
 		}
 		if output == input.text && strings.Count(v.template, sandbox.Left) == 1 && strings.HasPrefix(v.template, sandbox.Left) {
-			fix = "end the expression with `| quote`"
+			fix = "end the expression with `| quote`" + typedFix(v.result)
 		}
 		if secretName.MatchString(v.field + " " + v.template) {
 			change = "the cluster's value"
@@ -210,6 +211,17 @@ func (v templatedValue) checkChange(output string, inputs []templateInput) error
 		return fmt.Errorf("%w, which changes %s: to keep the text, %s", ErrAlteredValue, change, fix)
 	}
 	return nil
+}
+
+// typedFix continues the advice to quote an expression, for an author who means the type that it has now.
+func typedFix(result any) string {
+	switch result.(type) {
+	case bool:
+		return `; a chart treats any text as true, so for a boolean write ${ has VALUE (list "on" "yes" "true") }`
+	case int64, float64:
+		return "; for a number, use `| float64`, or `| toDecimal` if it is octal"
+	}
+	return ""
 }
 
 // containsWord reports whether a text has a part that is not within a longer word or number.

@@ -16,7 +16,7 @@ func TestPreviewsFailForALabelThatParsingChanges(t *testing.T) {
 	}
 	after := files{"web/fleet.yaml": "helm:\n  values:\n    till: ${ .ClusterLabels.env }\n"}
 	const refusal = "web/fleet.yaml:3: error: helm.values.till: the template's output is parsed as YAML, which changes \"010\" to 8: " +
-		"to keep the text, end the expression with `| quote`"
+		"to keep the text, end the expression with `| quote`; for a number, use `| float64`, or `| toDecimal` if it is octal"
 
 	p := load(t, Request{Dir: changed(t, before, after)})
 	assert.Equal(t, refusal+" (on a)\n", ProblemsText(p.Validate(t.Context()).Problems))
