@@ -18,14 +18,15 @@ import (
 const (
 	// BoundsAnnotation has the GitRepo's targets as JSON, on a Bundle that has other ones.
 	BoundsAnnotation = fleet.FleetLabelPrefix + "gitrepo-targets"
-	// BoundedLabel marks a BundleDeployment that was within its Bundle's bounds. It is removed when its cluster leaves them. One
+	// BoundedLabel marks a BundleDeployment that was created within its Bundle's bounds. It is removed when its cluster leaves them. One
 	// without the label is from before the bounds, and stays.
 	BoundedLabel = fleet.FleetLabelPrefix + "within-gitrepo-targets"
 )
 
 // errOutsideBounds names both causes: a Bundle whose folder fails to sync keeps the GitRepo's former targets, which look like an override.
 var errOutsideBounds = errors.New("the GitRepo does not target this cluster, so it keeps its version: add the cluster to the GitRepo's " +
-	"spec.targets. To uninstall the bundle, fix its folder if that fails to sync, or remove the cluster from overrideTargets")
+	"spec.targets, which also installs its other folders there unless you first give them overrideTargets. " +
+	"To uninstall the bundle, fix its folder if that fails to sync, or remove the cluster from overrideTargets")
 
 // BoundsFor returns the value of BoundsAnnotation for a Bundle of a GitRepo, or "" if it needs none.
 func BoundsFor(bundle *fleet.Bundle, repo *fleet.GitRepo) string {

@@ -54,6 +54,13 @@ func TestClusterThatHadTheBundleOutsideTheBoundsKeepsIt(t *testing.T) {
 	assert.Regexp(t, `^False .*targets: the GitRepo does not target this cluster.*ws/c`, w.readyMessage())
 	assert.Equal(t, fleet.RevisionReady, w.status().History[0].Outcome)
 
+	w.setBounds(fleet.GitTarget{ClusterSelector: everyCluster.ClusterSelector})
+	settle()
+	assert.Equal(t, "other", w.deployment("c").Spec.Options.DefaultNamespace)
+	w.setBounds(fleet.GitTarget{ClusterSelector: envTarget("prod").ClusterSelector})
+	settle()
+	assert.Equal(t, []string{"a", "b", "c"}, w.deployedOn(), "the remedy is undone")
+
 	w.setTargets(envTarget("prod"))
 	assert.Equal(t, []string{"a", "b"}, w.deployedOn())
 }
