@@ -122,7 +122,8 @@ func hasKey(node *yaml.Node, key string) bool {
 }
 
 func hasCiphertext(node *yaml.Node) bool {
-	return strings.HasPrefix(node.Value, marker) || slices.ContainsFunc(node.Content, hasCiphertext)
+	isCiphertext := strings.HasPrefix(node.Value, marker) && strings.HasSuffix(strings.TrimSpace(node.Value), "]")
+	return isCiphertext || slices.ContainsFunc(node.Content, hasCiphertext)
 }
 
 // metadata has the keys of a dotenv file, such as age__list_0__map_enc, in all formats.

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"encoding/base64"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -81,6 +82,7 @@ func TestRenderingFailsOnlyIfInputIsLost(t *testing.T) {
 		"a hook of Helm 2":                 {chartOf(hook("crd-install")), ""},
 		"a pointer is only listed":         {chartOf(reads(`len (.Files.Glob "files/*")`), pointer), ""},
 		"a ConfigMap carries a file":       {[]content.File{generator("configMap", sealed.Name), sealed}, ""},
+		"a Secret has it as base64":        {[]content.File{file("a.yaml", objectWith("Secret", "key: "+base64.StdEncoding.EncodeToString(sealed.Data)))}, ""},
 		"a chart's ConfigMap does":         {chartOf(reads(`.Files.Get "files/s.yaml"`), sealed), ""},
 		"a glob for other files":           {chartOf(reads(`.Files.Glob (print "files/*.txt")`), unlisted), ""},
 		"a file that never existed":        {chartOf(reads(`.Files.Get (print "other/" "a.yaml")`), leftOut), ""},

@@ -58,7 +58,7 @@ func findStandIns(files []content.File, values map[string]any) map[string]error 
 		if encrypted, _ := sops.Parse(file.Name, file.Data); encrypted != nil {
 			err := sops.ErrNotDecrypted
 			if strings.HasPrefix(file.Name, fetchedDir) {
-				err = fmt.Errorf("%w; that does not apply to a downloaded chart, whose secrets belong in a file of helm.valuesFiles", err)
+				err = fmt.Errorf("%w; spec.decryption does not apply to a downloaded chart, whose secrets belong in a file of helm.valuesFiles", err)
 			}
 			add(ciphertext.FindAllString(string(file.Data), -1), lostInput(file.Name).Errorf("%.200s: %w", file.Name, err))
 		}

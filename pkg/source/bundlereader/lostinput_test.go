@@ -208,6 +208,7 @@ func TestAFileFailsItsFolderOnlyIfItIsReadWithoutItsContent(t *testing.T) {
 
 		"a ConfigMap carries an encrypted file": {tree{"kustomization.yaml": generator("configMap", "files"), "data.yaml": sealed}, ""},
 		"a chart may carry an encrypted file":   {tree{"Chart.yaml": chart, "templates/cm.yaml": `{{ .Files.Get "data.yaml" }}`, "data.yaml": sealed}, ""},
+		"a text that quotes ciphertext":         {tree{"cm.yaml": configMapA + "data: {a: 'ENC[AES256_GCM,data:abc] is how it looks'}"}, ""},
 		"another operator's object":             {tree{"secret.yaml": "kind: SopsSecret\n" + sealed}, ""},
 		"files of other tools":                  {tree{"cm.yaml": configMapA, "talos.yaml": sealed, "compose.yaml": "a: {b: c}\na: {d: e}"}, ""},
 		"unread pointers":                       {tree{"cm.yaml": "", "logo.png": inLFS, "overlays/unused/a.yaml": inLFS}, ""},
