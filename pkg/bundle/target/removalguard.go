@@ -73,7 +73,11 @@ func CheckMistypedRemovals(bundle *fleet.Bundle, verdict Verdict, deployed int) 
 	if len(removals) == 0 {
 		return nil
 	}
-	return requireConfirmation(bundle, removals, plural.Count(deployed, "cluster")+", because no cluster matched after an edit of its targets or of a ClusterGroup")
+	cause := ", because no cluster matched after an edit of its targets or of a ClusterGroup"
+	if slices.ContainsFunc(bundle.Spec.Targets, func(t fleet.BundleTarget) bool { return t.DoNotDeploy }) {
+		cause += ", or doNotDeploy excludes all that did"
+	}
+	return requireConfirmation(bundle, removals, plural.Count(deployed, "cluster")+cause)
 }
 
 // requireConfirmation returns nil if a user has confirmed the removals. among continues "N of".

@@ -2,6 +2,7 @@ package bundle
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -99,6 +100,7 @@ func TestEditThatMatchesNoClusterNeedsConfirmation(t *testing.T) {
 			for range 3 {
 				w.mustLook()
 				require.Regexp(t, `^False RemovalPaused .* 2 of 2 clusters, because no cluster matched .* Clusters: ws/a, ws/b$`, w.readyMessage())
+				require.Equal(t, strings.HasPrefix(name, "exclusion"), strings.Contains(w.readyMessage(), "doNotDeploy"))
 				require.Equal(t, []string{"a", "b"}, w.deployedOn())
 				w.clock.SetTime(w.clock.Now().Add(time.Hour))
 				w.h = newHandler(w.h.Clients)
