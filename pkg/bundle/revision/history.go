@@ -27,7 +27,7 @@ func Entries(revisions []*fleet.BundleRevision, status []fleet.RevisionStatus) [
 	for _, rev := range revisions {
 		entry := fleet.RevisionStatus{RevisionInfo: rev.Spec.RevisionInfo}
 		if known := Entry(status, entry.Revision); known != nil && known.Version == entry.Version {
-			entry.Outcome, entry.Clusters = known.Outcome, known.Clusters
+			entry.Outcome, entry.Clusters = Outcome(rev, status), known.Clusters
 		}
 		entries = append(entries, entry)
 	}
@@ -36,10 +36,14 @@ func Entries(revisions []*fleet.BundleRevision, status []fleet.RevisionStatus) [
 
 // Outcome returns the latest outcome of a revision, as in Entries.
 func Outcome(rev *fleet.BundleRevision, status []fleet.RevisionStatus) fleet.RevisionOutcome {
-	if known := Entry(status, rev.Spec.Revision); known != nil && known.Version == rev.Spec.Version {
-		return known.Outcome
+	known := Entry(status, rev.Spec.Revision)
+	if known == nil || known.Version != rev.Spec.Version {
+		return rev.Spec.Outcome
 	}
-	return rev.Spec.Outcome
+	if known.Outcome == fleet.RevisionProgressing && rev.Spec.Outcome == fleet.RevisionReady {
+		return rev.Spec.Outcome // it became good when it was replaced
+	}
+	return known.Outcome
 }
 
 // Entry returns nil if the history has no revision with the number.

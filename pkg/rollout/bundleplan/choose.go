@@ -57,7 +57,11 @@ type choice struct {
 // both. It stops early if it sets Plan.Rollback or adds to Plan.Missing.
 func (p *planner) choose() error {
 	placements := p.placements()
-	err := p.advanceStages(placements)
+	staged := placements
+	if p.History.returnsToPartial() {
+		staged = p.placementsWithJobs()
+	}
+	err := p.advanceStages(staged)
 	if err != nil || p.plan.Rollback != nil {
 		return err
 	}
@@ -247,6 +251,14 @@ func keepRelease(version *Version, t *Target) choice {
 
 // placements returns the targets that take part in the candidate's rollout.
 func (p *planner) placements() []stages.Placement {
+	list := p.placementsWithJobs()
+	for i := range list {
+		list[i] = p.withoutJobInRollback(list[i])
+	}
+	return list
+}
+
+func (p *planner) placementsWithJobs() []stages.Placement {
 	list := make([]stages.Placement, 0, len(p.clusters))
 	for i := range p.clusters {
 		t := p.clusters[i].candidate
@@ -257,7 +269,7 @@ func (p *planner) placements() []stages.Placement {
 		if p.hasOnlyMissedDecisions(t.Deployment) {
 			placement.Deployment = t.Deployment // it is not held, so the gates apply as after a short outage
 		}
-		list = append(list, p.withoutJobInRollback(placement))
+		list = append(list, placement)
 	}
 	return list
 }

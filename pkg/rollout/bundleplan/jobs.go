@@ -6,6 +6,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/bundle/revision"
 	"github.com/rancher/fleet/pkg/common/conditions"
 	"github.com/rancher/fleet/pkg/rollout/stages"
 	"github.com/rancher/fleet/pkg/status/bdstatus"
@@ -17,6 +18,29 @@ func (p *planner) withoutJobInRollback(placement stages.Placement) stages.Placem
 		placement.Deployment = bdstatus.WithoutRunningJob(placement.Deployment)
 	}
 	return placement
+}
+
+// waitsOnlyForJob reports whether a revision runs a Job, and is otherwise ready on all connected clusters that have it.
+func (s *Snapshot) waitsOnlyForJob(number int64) (hasJob bool) {
+	for i := range s.Candidate.Targets {
+		t := &s.Candidate.Targets[i]
+		bd := t.Deployment
+		if bd == nil || bdstatus.IsOffline(t.Cluster) || revision.Of(bd, bd.Spec.DeploymentID, s.History.Revisions) != number {
+			continue
+		}
+		if !bdstatus.Of(bdstatus.WithoutRunningJob(bd), bdstatus.Target{Cluster: t.Cluster}).ReadyOn(bd.Spec.DeploymentID) {
+			return false
+		}
+		hasJob = hasJob || bdstatus.RunningJob(bd) != ""
+	}
+	return hasJob
+}
+
+// returnsToPartial reports whether a command has returned to a good revision that some partitions never admitted. It is a new
+// version for those, so they wait for the earlier ones and their Jobs.
+func (h History) returnsToPartial() bool {
+	rev := revision.Find(h.Revisions, h.Rollback.To)
+	return rev != nil && !h.Rollback.PerCluster && h.IsGood(h.Rollback.To) && !stages.AdmittedEverywhere(rev.Spec.Rollout)
 }
 
 // runningJob describes a Job of the wanted version on the first connected cluster that runs one, or is empty.

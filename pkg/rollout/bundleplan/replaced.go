@@ -10,7 +10,7 @@ import (
 )
 
 // ReplacedRevision returns the revision that a spec which is not recorded yet replaces, with the number of clusters on which it is
-// failing. It returns nil if that needs no write.
+// failing. It is good if its rollout has waited only for a Job. The result is nil if that needs no write.
 func (s *Snapshot) ReplacedRevision(now time.Time) *fleet.BundleRevision {
 	hist := s.History
 	if len(hist.Revisions) == 0 {
@@ -30,14 +30,18 @@ func (s *Snapshot) ReplacedRevision(now time.Time) *fleet.BundleRevision {
 			failing++
 		}
 	}
-	if failing == replaced.Spec.FailingWhenReplaced {
+	outcome := revision.Outcome(replaced, hist.Bundle.Status.History)
+	becomesGood := outcome == fleet.RevisionProgressing && s.waitsOnlyForJob(replaced.Spec.Revision)
+	if failing == replaced.Spec.FailingWhenReplaced && !becomesGood {
 		return nil
 	}
 	replaced = replaced.DeepCopy()
 	replaced.Spec.FailingWhenReplaced = failing
 	// MaintainHistory would otherwise take another write to save the outcome.
-	replaced.Spec.Outcome = revision.Outcome(replaced, hist.Bundle.Status.History)
-	if replaced.Spec.Outcome == fleet.RevisionProgressing {
+	switch replaced.Spec.Outcome = outcome; {
+	case becomesGood:
+		replaced.Spec.Outcome = fleet.RevisionReady
+	case outcome == fleet.RevisionProgressing:
 		replaced.Spec.Outcome = fleet.RevisionSuperseded
 	}
 	return replaced

@@ -62,7 +62,8 @@ func (p *planner) stagedBundle() *fleet.Bundle {
 	if stages.HasStages(bundle.Spec.RolloutStrategy) {
 		return bundle // this includes a rollback to a revision that was never good
 	}
-	if stages.OnlyOrders(bundle.Spec.RolloutStrategy) && hist.Rollback.To == 0 {
+	resumesOrder := hist.returnsToPartial() && stages.OnlyOrders(hist.Bundle.Spec.RolloutStrategy)
+	if stages.OnlyOrders(bundle.Spec.RolloutStrategy) && (hist.Rollback.To == 0 || resumesOrder) {
 		return bundle
 	}
 	// A good revision has no stages, except for the partitions that never admitted it.

@@ -216,6 +216,37 @@ func TestRunningJob(t *testing.T) {
 			l.settle()
 			l.expect("v2 v2")
 		},
+		"a rollback returns the canary to its version, and production still waits": func(l *lab) {
+			l.setJob("canary", true)
+			l.push("v2", ungated)
+			l.expectOutcome(fleet.RevisionProgressing)
+			l.push("bad", ungated)
+			l.expect("bad v1")
+			require.True(l.t, l.rollBack(0, false))
+			l.wait(time.Hour)
+			l.expect("v2 v1")
+			l.setJob("canary", false)
+			l.settle()
+			l.expect("v2 v2")
+		},
+		"a rollback to its version skips no approval": func(l *lab) {
+			const gated = "partitions: [{name: canary, clusterName: canary}, {name: prod, clusterName: prod, requireApproval: true}]"
+			l.setJob("canary", true)
+			l.push("v2", gated)
+			l.push("bad", gated)
+			require.True(l.t, l.rollBack(0, false))
+			l.setJob("canary", false)
+			l.wait(time.Hour)
+			l.expect("v2 v1")
+		},
+		"it does not make a broken version good": func(l *lab) {
+			l.setJob("canary", true)
+			l.push("bad", ungated)
+			l.push("bad2", ungated)
+			require.True(l.t, l.rollBack(0, false))
+			l.settle()
+			l.expect("v1 v1")
+		},
 		"with a deadline, its version is good once it is replaced": func(l *lab) {
 			l.setJob("prod", true)
 			l.push("v2", "progressDeadline: 1h")
