@@ -39,8 +39,9 @@ type Look struct {
 // At runs the planner for a bundle.
 func At(facts Facts) Look {
 	facts.Now = cmp.Or(facts.Now, time.Unix(0, 0)) // for the planner, the zero time means that a timer is not set
-	l := Look{facts: facts, Content: contentOf(facts.Bundle), places: facts.places(), explainer: target.NewExplainer(facts.Facts)}
+	l := Look{facts: facts, Content: contentOf(facts.Bundle), places: facts.places()}
 	s := l.snapshot()
+	l.explainer = target.NewExplainer(s.Candidate.Facts)
 	l.candidate, l.Refusals = s.Candidate, slices.Clone(s.Candidate.Refusals)
 	for _, t := range s.Candidate.Targets {
 		l.Targets = append(l.Targets, t.Target)
