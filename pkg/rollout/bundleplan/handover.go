@@ -10,6 +10,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/bundle/successor"
+	"github.com/rancher/fleet/pkg/bundle/target"
 	"github.com/rancher/fleet/pkg/common/plural"
 	"github.com/rancher/fleet/pkg/status/bdstatus"
 )
@@ -114,7 +115,16 @@ func (s Successor) waitingFor(deployments []*fleet.BundleDeployment) []types.UID
 	for _, place := range s.Places {
 		targeted[place.Namespace] = place.Deployment
 	}
+	leftOut := sets.New[string]()
+	if s.Targeting != nil {
+		for _, c := range s.Targeting.Candidate.LeftOut {
+			leftOut.Insert(c.Status.Namespace)
+		}
+	}
 	isBlocked := func(old *fleet.BundleDeployment) bool {
+		if leftOut.Has(old.Namespace) {
+			return target.PredatesBounds(old) // the cluster would have kept it under the same name
+		}
 		next, isTargeted := targeted[old.Namespace]
 		return isTargeted && (!successor.MayTakeOver(next) || bdstatus.Held(next) && next.Status.Running == nil || successor.AwaitsClaimCheck(next, old))
 	}

@@ -64,3 +64,20 @@ func TestClusterThatHadTheBundleOutsideTheBoundsKeepsIt(t *testing.T) {
 	w.setTargets(envTarget("prod"))
 	assert.Equal(t, []string{"a", "b"}, w.deployedOn())
 }
+
+func TestRenamedBundleKeepsRunningOutsideTheBounds(t *testing.T) {
+	l := labWithClaim(t)
+	l.define("renamed", "v1", "", withManifest("PersistentVolumeClaim", "data"), func(b *fleet.Bundle) {
+		target.SetBounds(b, &fleet.GitRepo{Spec: fleet.GitRepoSpec{Targets: []fleet.GitTarget{{ClusterName: "prod"}}}})
+	})
+	l.prune()
+	assert.Equal(t, []string{"canary", "prod"}, l.prunedRunsOn())
+	l.settle()
+	assert.Equal(t, []string{"canary"}, l.prunedRunsOn())
+
+	renamed := l.bundles.Live(workspace, "renamed")
+	target.SetBounds(renamed, &fleet.GitRepo{})
+	l.bundles.Add(renamed)
+	l.settle()
+	assert.Empty(t, l.prunedRunsOn(), "the GitRepo no longer leaves the cluster out")
+}
