@@ -32,4 +32,16 @@
 // A restarted API server fills its caches on the same two cores, while the gateway paces the agents. The controller's memory peaks then,
 // because it lists every kind again. With 10,000 clusters, a single replica keeps its Lease. With several, the renew deadline is 25 seconds,
 // and the server can take longer to answer, so the controller exits.
+//
+// # Measures that bench/RESULTS.md does not show
+//
+//   - Controller CPU per join or per BundleDeployment is all its CPU time in the phase, divided by N, or by N × bundles. Heartbeats are not
+//     subtracted.
+//   - Without the idle load, it is the same, minus the controller's cores in the idle phase times the phase's duration, or half of that for
+//     joins. Work that continues into the idle phase makes it subtract too much.
+//   - The idle CPU of all hub processes is that of the controller, the gateway, the API server, etcd and the controller manager.
+//
+// The simulated agents do not report which version of the agent's Deployment they run. Ten minutes after a cluster joins, the hub therefore
+// reports its agent's upgrade as stalled, with one status write and one Event. Only runs that last that long include these writes. Real agents
+// do not cause them.
 package scale
