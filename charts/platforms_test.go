@@ -109,6 +109,7 @@ func TestAnUpgradeChangesNoImageRepository(t *testing.T) {
 		assertRepository(t, upgrade(mirrorValues(mirror, formerDefault), mirrorValues(mirror, local)), mirror+"/"+formerDefault)
 		assertRepository(t, upgrade(mirrorValues("old.example.net", formerDefault), mirrorValues(mirror, local)), mirror+"/"+formerDefault)
 		assertRepository(t, upgrade(mirrorValues("", formerDefault), mirrorValues(mirror, local)), mirror+"/fleet")
+		assertRepository(t, upgrade(mirrorValues(mirror+"/rancher", local), mirrorValues(mirror+"/rancher", local)), mirror+"/rancher/fleet")
 		assertRepository(t, upgrade(mirrorValues(mirror, formerDefault), values), replaced)
 		assertRepository(t, upgrade(mirrorValues("", formerDefault), mirrorValues("", local)), local)
 	}

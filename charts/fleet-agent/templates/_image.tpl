@@ -7,9 +7,10 @@ prefixed name or the former default: an upgrade must not change the repository o
 {{- $usePrefix := eq (toString $.Values.prefixRegistry) "true" -}}
 {{- $path := regexReplaceAll `^([^/]*[.:][^/]*|localhost)/` $repository "" -}}
 {{- $formerDefault := printf "%s/rancher/%s" . $path -}}
+{{- $replaced := printf "%s/%s:" . $path -}}
 {{- if ne $path $repository -}}
 {{- range dig "spec" "template" "spec" "containers" list (lookup "apps/v1" "Deployment" $.Release.Namespace "fleet-agent") -}}
-{{- if and (hasPrefix "localhost/" $repository) (contains (print "/rancher/" $path ":") .image) -}}
+{{- if and (hasPrefix "localhost/" $repository) (contains (print "/rancher/" $path ":") .image) (not (hasPrefix $replaced .image)) -}}
 {{- $prefixed = $formerDefault -}}
 {{- $usePrefix = true -}}
 {{- else if kindIs "invalid" $.Values.prefixRegistry -}}

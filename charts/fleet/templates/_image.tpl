@@ -27,7 +27,7 @@ also if the mirror has a new address. */}}
 {{- $usesPrefix = contains (print " " $mirror $repository ":") $deployed -}}
 {{- end -}}
 {{- /* Upstream Fleet has no heartbeats. Its repository has its own images, so a switch must leave it. */ -}}
-{{- $hadFormerDefault := and $config.agentHeartbeatInterval (contains (print "/rancher/" $path ":") $deployed) -}}
+{{- $hadFormerDefault := and $config.agentHeartbeatInterval (contains (print "/rancher/" $path ":") $deployed) (not (contains (print " " $mirror $path ":") $deployed)) -}}
 {{- if and (hasPrefix "localhost/" $repository) $hadFormerDefault -}}
 {{- $repository = print "rancher/" $path -}}
 {{- else if not $usesPrefix -}}
