@@ -260,6 +260,26 @@ func TestNamespaceIsRetainedForAnUndeclaredClaim(t *testing.T) {
 	assert.Equal(t, "false", w.Object("Namespace", "", "db").GetLabels()[cluster.PruneLabel], "it is not drift")
 }
 
+func TestNamespaceThatMayNotBeCheckedIsNotRetainedDuringAnOutage(t *testing.T) {
+	w := newNamespaceWorld(t)
+	w.deploy(declaring("web", "shop"))
+	w.breaks(func(rw http.ResponseWriter, r *http.Request) bool {
+		switch {
+		case onPath(r, "/apis/example.com/"):
+			kubetest.Fail(rw, http.StatusServiceUnavailable, metav1.StatusReasonServiceUnavailable, "unavailable")
+		case onPath(r, "/namespaces/shop/services"):
+			kubetest.Fail(rw, http.StatusForbidden, metav1.StatusReasonForbidden, "forbidden")
+		default:
+			return false
+		}
+		return true
+	})
+	guards, retained := retaining()
+	require.NoError(t, w.d.Uninstall(t.Context(), guards, "web"))
+	assert.True(t, w.has("Namespace", "", "shop"))
+	assert.Empty(t, retained.volumes, "its expiry could never check it")
+}
+
 func TestNamespaceThatCannotBeCheckedIsDeletedLater(t *testing.T) {
 	deleted := releasedIn("shop", declaring("web"))
 	deleted.Options.DeleteNamespace = true

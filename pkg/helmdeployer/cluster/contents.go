@@ -117,6 +117,9 @@ func (c *Client) findProtectedIn(s *step) (string, error) {
 		}
 		errs = append(errs, err)
 	}
+	if i := slices.IndexFunc(errs, apierrors.IsForbidden); i >= 0 { // it outlasts the other errors
+		return "", errs[i]
+	}
 	return "", cmp.Or(doubt, cmp.Or(errs...))
 }
 

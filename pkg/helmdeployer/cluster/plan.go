@@ -239,7 +239,7 @@ func (c *Client) markKept(s *step) error {
 func (c *Client) noteKept(s *step) {
 	f := s.facts
 	staysAnyway := f.cause == causeDropped && (s.action != actionKeep || f.excluded)
-	isDeletedLater := f.terminating || s.wasRetained || s.action == actionRetain
+	isDeletedLater := f.terminating || s.wasRetained
 	if reason := whyNamespaceStays(f); reason != "" && !staysAnyway && !isDeletedLater {
 		c.keptNamespaces.Store(s.info.Name, reason)
 	} else {
