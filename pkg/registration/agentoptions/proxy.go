@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
 )
 
 // ProxySecret in the agent's namespace has the proxy URLs that contain a password, by the names of their variables.
@@ -33,10 +34,10 @@ func HideProxyPasswords(variables []corev1.EnvVar) (hidden []corev1.EnvVar, data
 	return hidden, data
 }
 
-// ProxyKeys returns the keys of ProxySecret that variables refer to.
+// ProxyKeys returns the keys of ProxySecret without which a Pod with these variables cannot start.
 func ProxyKeys(variables []corev1.EnvVar) (keys []string) {
 	for _, v := range variables {
-		if from := v.ValueFrom; from != nil && from.SecretKeyRef != nil && from.SecretKeyRef.Name == ProxySecret {
+		if from := v.ValueFrom; from != nil && from.SecretKeyRef != nil && from.SecretKeyRef.Name == ProxySecret && !ptr.Deref(from.SecretKeyRef.Optional, false) {
 			keys = append(keys, from.SecretKeyRef.Key)
 		}
 	}
