@@ -48,5 +48,10 @@ func needsProbe(current *release.Release, values chartutil.Values) bool {
 		return false
 	}
 	keeps := func(key string) bool { return text(current.Config, key) == text(values, key) }
-	return text(current.Chart.Values, tlsModeValue) == config.TLSSystemStore || keeps(registration.KeyAPIServerCA) && !keeps(registration.KeyAPIServerURL)
+	return hadSystemStore(current) || keeps(registration.KeyAPIServerCA) && !keeps(registration.KeyAPIServerURL)
+}
+
+// hadSystemStore reports whether the release's chart has the former default.
+func hadSystemStore(current *release.Release) bool {
+	return text(current.Chart.Values, tlsModeValue) == config.TLSSystemStore
 }
