@@ -44,7 +44,7 @@ type Job struct {
 	DownstreamResourcesGeneration int64
 	// TimedOut is set if the caller canceled the last attempt because it took too long. That attempt has failed, and is not resumed.
 	TimedOut bool
-	// Rollback is set if the hub returns the cluster to this version. It takes existing objects and may lose input, because it cannot be changed.
+	// Rollback is set if the hub returns the cluster to this version. It takes existing objects and tolerates some mistakes, because it cannot be changed.
 	Rollback bool
 	// Replaces names the bundles of which this one may be the renamed successor.
 	Replaces []string

@@ -30,7 +30,8 @@ type Input struct {
 	Annotations map[string]string
 	// Fetched is the chart, where it does not come with the files; see NeedsFetch.
 	Fetched *chart.Chart
-	// Rollback accepts a version that loses input. An earlier release may have deployed it, and it cannot be corrected.
+	// Rollback accepts mistakes in manifests that an earlier release may have deployed, because a revision cannot be corrected.
+	// Ciphertext, LFS pointers and left-out files still fail.
 	Rollback bool
 	// Checks may be nil.
 	Checks *KustomizationChecks `json:"-"`

@@ -67,7 +67,7 @@ func (b *Bundle) readManifest(budget *userfile.Budget, file content.File) error 
 	if err := checkSize(budget, file.Data); err != nil {
 		return err
 	}
-	if IsLFSPointer(file.Data) && !b.isRollback {
+	if IsLFSPointer(file.Data) {
 		return lostInput(file.Name).Errorf("%w", ErrLFSPointer)
 	}
 	if len(bytes.TrimSpace(file.Data)) == 0 {

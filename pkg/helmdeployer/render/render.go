@@ -114,9 +114,7 @@ func (f *Finish) Render(ctx context.Context, in Context) (*Result, error) {
 		r.warnRetained(in.Previous)
 		return r, err
 	}
-	if !f.Bundle.isRollback {
-		in.guard = f.Bundle.fileGuard()
-	}
+	in.guard = f.Bundle.fileGuard()
 	missing := sets.New[string]()
 	files, err := runTemplatesWithLimits(ctx, c, in, missing)
 	if err != nil {
@@ -244,10 +242,7 @@ func (r *Result) postRender(ctx context.Context, values map[string]any) (err err
 		return err
 	}
 	if err := r.checkStandIns(values); err != nil {
-		if !f.Bundle.isRollback {
-			return err
-		}
-		r.Warnings = append(r.Warnings, err.Error())
+		return err
 	}
 	r.Warnings = append(r.Warnings, f.Bundle.unlistedManifests()...)
 	if err := r.separateHooks(); err != nil {
