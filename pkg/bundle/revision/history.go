@@ -139,6 +139,11 @@ func Of(bd *fleet.BundleDeployment, deploymentID string, revisions []*fleet.Bund
 	return 0
 }
 
+// HasHad reports whether a deployment ID is that of a BundleDeployment, which may be nil, or the one that ran before it.
+func HasHad(bd *fleet.BundleDeployment, deploymentID string) bool {
+	return bd != nil && (bd.Spec.DeploymentID == deploymentID || annotated(bd, deploymentID) > 0)
+}
+
 // Previous reads PreviousAnnotation. Earlier releases recorded only which revision ran before, and not whether it worked.
 func Previous(bd *fleet.BundleDeployment) (number int64, worked bool) {
 	digits, worked := bd.Annotations[PreviousAnnotation]

@@ -1,6 +1,7 @@
 package target
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -101,12 +102,15 @@ func TestOnlyTheClusterWithAnAlteredLabelFails(t *testing.T) {
 	assert.ErrorIs(t, refusals[0].Err, ErrAlteredValue)
 }
 
-func TestOnlyAClusterThatHasTheBundleReturnsToAnAlteredValue(t *testing.T) {
+func TestAClusterReturnsOnlyToAnAlteredValueThatItHasHad(t *testing.T) {
 	b := bundle(everyone())
 	b.Spec.Helm = &fleet.HelmOptions{TemplateValues: map[string]string{"monitoring": "${ .ClusterLabels.monitoring }"}}
+	before := one(t, Facts{Bundle: b, Clusters: []*fleet.Cluster{cluster("old", "monitoring", "false")}})
+	_, options, _ := strings.Cut(before.DeploymentID, ":")
 	facts := Facts{
-		Bundle: b, Clusters: []*fleet.Cluster{cluster("old", "monitoring", "off"), cluster("new", "monitoring", "off")},
-		DeployedID: func(c *fleet.Cluster) string { return map[string]string{"old": "s-2:a"}[c.Name] },
+		Bundle:   b,
+		Clusters: []*fleet.Cluster{cluster("old", "monitoring", "off"), cluster("relabeled", "monitoring", "on"), cluster("new", "monitoring", "off")},
+		HasHad:   func(c *fleet.Cluster, id string) bool { return c.Name != "new" && strings.HasSuffix(id, ":"+options) },
 	}
 	targets, _ := Find(facts, "")
 	assert.Empty(t, targets, "a new version")

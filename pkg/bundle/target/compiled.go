@@ -48,6 +48,8 @@ type compiled struct {
 	isAltered map[string]bool
 	// previousValues are the last that were rendered for a cluster.
 	previousValues map[string]any
+	// hasHad is Facts.HasHad.
+	hasHad func(*fleet.Cluster, string) bool
 	// deployedID is Facts.DeployedID.
 	deployedID func(*fleet.Cluster) string
 	// earlier is compiled from Facts.Earlier.
@@ -84,7 +86,7 @@ type group struct {
 func compile(facts Facts) *compiled {
 	c := &compiled{
 		bundle: facts.Bundle, groups: compileGroups(facts.Groups), versions: map[string]*version{},
-		base: facts.Bundle.Spec.BundleDeploymentOptions, policy: facts.PolicyRules(), deployedID: facts.DeployedID,
+		base: facts.Bundle.Spec.BundleDeploymentOptions, policy: facts.PolicyRules(), deployedID: facts.DeployedID, hasHad: facts.HasHad,
 	}
 	c.folders = sync.OnceValue(func() *folders { return foldersOf(&facts.Bundle.Spec) })
 	c.mistyped = sync.OnceValue(func() map[foldertemplate.Option]error { return foldertemplate.Mistyped(&facts.Bundle.Spec) })

@@ -16,10 +16,10 @@ func (c *compiled) compileEarlier(facts Facts) {
 	c.earlier.entries = append(c.earlier.entries, entry{customizes: true})
 }
 
-// mayReturn reports whether a cluster that has the bundle gets a stored revision. An earlier release may have deployed that with
+// mayReturn reports whether a rollback gives a cluster exactly what it has had. An earlier release may have deployed that with
 // mistakes which are refused now, and it cannot be corrected.
-func (c *compiled) mayReturn(cluster *fleet.Cluster) bool {
-	return c.earlier != nil && c.deployedID != nil && c.deployedID(cluster) != ""
+func (c *compiled) mayReturn(t *Target) bool {
+	return c.earlier != nil && c.hasHad != nil && c.hasHad(t.Cluster, t.DeploymentID)
 }
 
 // versionFor returns the options of a targeted cluster. During a rollback, they are what the earlier spec gave it. If that

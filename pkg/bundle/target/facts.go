@@ -28,8 +28,10 @@ type Facts struct {
 	// Earlier is the spec that a rollback returns to, or nil. Bundle then selects the clusters, and Earlier has their options.
 	Earlier *fleet.BundleSpec
 	// DeployedID returns the spec.deploymentID of a cluster's BundleDeployment, or "". It may be nil. It is called only before
-	// a refusal: a cluster may keep, or return to, what an earlier release has deployed.
+	// a refusal: a cluster may keep what an earlier release has deployed.
 	DeployedID func(*fleet.Cluster) string `json:"-"`
+	// HasHad reports whether a cluster's BundleDeployment records a deployment ID, to which it may then return. It may be nil.
+	HasHad func(cluster *fleet.Cluster, deploymentID string) bool `json:"-"`
 }
 
 // Target is a cluster that gets the bundle, and how.

@@ -76,8 +76,9 @@ func (c *compiled) find(cluster *fleet.Cluster, manifestID string) (*Target, *Re
 	if v.err != nil {
 		return refuse(v.err)
 	}
-	if v.mistyped != nil && !c.mayReturn(cluster) {
-		return refuse(v.mistyped)
+	mistake := v.mistyped
+	if mistake != nil && c.earlier == nil {
+		return refuse(mistake)
 	}
 	t := &Target{Cluster: cluster, Options: v.options, DeploymentID: v.id}
 	helm := *v.options.Helm
@@ -87,9 +88,11 @@ func (c *compiled) find(cluster *fleet.Cluster, manifestID string) (*Target, *Re
 		if IsInherited(c.bundle) && len(usableLabels(cluster)) == 0 {
 			t.Unrendered = &helm
 		}
-		if t.Options.Helm, why = c.render(v, cluster); why != nil {
+		var altered *fieldError
+		if t.Options.Helm, altered, why = c.render(v, cluster); why != nil {
 			return refuse(why)
 		}
+		mistake = cmp.Or(mistake, altered)
 		id, err := v.deploymentID(manifestID, t.Options)
 		if err != nil {
 			return refuse(&fieldError{field: valuesField, err: bounded(err)})
@@ -100,6 +103,9 @@ func (c *compiled) find(cluster *fleet.Cluster, manifestID string) (*Target, *Re
 		v, why = c.renderFolders(t, v, manifestID)
 	} else if c.isDeployed(t) {
 		why = nil
+	}
+	if mistake != nil && !c.mayReturn(t) {
+		why = mistake
 	}
 	if why != nil {
 		return refuse(why)

@@ -83,5 +83,8 @@ func TestAMissingFolderIsJudgedOnce(t *testing.T) {
 
 func TestAClusterCanReturnToAMistypedFolder(t *testing.T) {
 	b := bundleWithFolders(t, "", "yaml: {overlays: [production]}", map[string]string{"cm.yaml": "", "overlays/prod/cm.yaml": ""})
-	one(t, Facts{Bundle: b, Earlier: &b.Spec, Clusters: []*fleet.Cluster{cluster("prod")}, DeployedID: func(*fleet.Cluster) string { return "s-2:a" }})
+	hasHad := func(c *fleet.Cluster, _ string) bool { return c.Name == "prod" }
+	targets, _ := Find(Facts{Bundle: b, Earlier: &b.Spec, Clusters: []*fleet.Cluster{cluster("prod"), cluster("new")}, HasHad: hasHad}, "")
+	require.Len(t, targets, 1)
+	assert.Equal(t, "prod", targets[0].Cluster.Name)
 }

@@ -25,8 +25,8 @@ const labelReference = "global.fleet.clusterLabels."
 // valuesField is where values are wrong.
 const valuesField = "spec.helm.values"
 
-// render makes the values for one cluster. helm is not changed.
-func (c *compiled) render(v *version, cluster *fleet.Cluster) (*fleet.HelmOptions, *fieldError) {
+// render makes the values for one cluster. helm is not changed. altered is set if YAML has changed a text of the cluster.
+func (c *compiled) render(v *version, cluster *fleet.Cluster) (rendered *fleet.HelmOptions, altered, why *fieldError) {
 	helm := *v.options.Helm
 	labels := usableLabels(cluster)
 	text := v.text
@@ -37,13 +37,13 @@ func (c *compiled) render(v *version, cluster *fleet.Cluster) (*fleet.HelmOption
 	if v.references {
 		if len(labels) == 0 {
 			// A cluster that has lost its labels must not get blanks instead of them.
-			return nil, &fieldError{field: valuesField, err: errors.New("the values refer to cluster labels, but the cluster has none")}
+			return nil, nil, &fieldError{field: valuesField, err: errors.New("the values refer to cluster labels, but the cluster has none")}
 		}
 		values, _ = resolved(values, labels).(map[string]any)
 		if text != "" {
 			encoded, err := yaml.Marshal(values)
 			if err != nil {
-				return nil, &fieldError{field: valuesField, err: bounded(err)}
+				return nil, nil, &fieldError{field: valuesField, err: bounded(err)}
 			}
 			text = string(encoded)
 		} else {
@@ -55,19 +55,17 @@ func (c *compiled) render(v *version, cluster *fleet.Cluster) (*fleet.HelmOption
 		if text != "" {
 			var err error
 			if values, err = c.fillIn(text, data); err != nil {
-				return nil, &fieldError{field: valuesField, err: err}
+				return nil, nil, &fieldError{field: valuesField, err: err}
 			}
 		}
 		var err *fieldError
 		if values, err = c.addTemplateValues(values, helm.TemplateValues, data); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		if err := c.checkAlteredValues(&helm, values, data); err != nil && !c.mayReturn(cluster) {
-			return nil, err
-		}
+		altered = c.checkAlteredValues(&helm, values, data)
 	}
 	helm.Values = &fleet.GenericMap{Data: values}
-	return &helm, nil
+	return &helm, altered, nil
 }
 
 // usableLabels are the labels of the cluster that values may use: not those of tools.

@@ -25,6 +25,7 @@ func (l Look) snapshot() *bundleplan.Snapshot {
 		}
 		return ""
 	}
+	candidate.HasHad = func(c *fleet.Cluster, id string) bool { return revision.HasHad(l.placeOf(c).Deployment, id) }
 	_ = candidate.SetTargets(func(c *fleet.Cluster) (*bundleplan.Place, error) { return l.placeOf(c), nil }) // only the callback can fail
 	l.checkInputs(candidate)
 	candidate.Denied = l.facts.candidateDenial(history)

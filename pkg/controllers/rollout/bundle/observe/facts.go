@@ -25,6 +25,10 @@ func (o *Observer) observeFacts(v *bundleplan.Version) error {
 		}
 		return ""
 	}
+	v.HasHad = func(c *fleet.Cluster, deploymentID string) bool {
+		bd, err := o.Deployments.Cache().Get(c.Status.Namespace, bundle.Name)
+		return err == nil && revision.HasHad(bd, deploymentID)
+	}
 	mappings, err := o.Mappings.Cache().List(bundle.Namespace, labels.Everything())
 	if err != nil {
 		return fmt.Errorf("listing BundleNamespaceMappings: %w", err)
