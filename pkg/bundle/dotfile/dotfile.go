@@ -28,7 +28,7 @@ var (
 	// wholeUse matches a use of .Files as a map, which no missing file makes fail.
 	wholeUse = lazyregexp.New(`\b(?:range|index)\b[^}(]*\.Files[\s})-]|\.Files\.As(?:Config|Secrets)\b`)
 	// aboutChart matches the documents in a chart's top folder that describe it.
-	aboutChart = lazyregexp.New(`(?i)^(README|CHANGELOG|CONTRIBUTING|LICENSE|OWNERS)([^/]*\.md|\.txt)?$`)
+	aboutChart = lazyregexp.New(`(?i)^(README|CHANGELOG|CONTRIBUTING|OWNERS)([^/]*\.md|\.txt)?$`)
 	// toolFile matches the files and folders of version control, CI, editors and linters.
 	toolFile = lazyregexp.New(`(^|/)\.(git[^/]*|[^/]*ignore|keep|editorconfig|DS_Store|idea|vscode|circleci|travis\.yml|sops\.yaml|` +
 		`pre-commit-config\.yaml|yamllint[^/]*|markdownlint[^/]*|[^/]*\.swp)(/|$)`)

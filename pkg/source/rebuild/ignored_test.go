@@ -44,6 +44,7 @@ func TestANewlyIgnoredFileFreezesTheBundleOrChangesNothing(t *testing.T) {
 		"tests of a chart":        {chartReading(`.Files.Get "a.txt"`, files{"a.txt": "a", "tests/values.yaml": "a: b"}), ".helmignore", "tests/", ""},
 		"empty defaults":          {chartReading("1", files{"values.yaml": "# none"}), ".helmignore", "values*.yaml", ""},
 		"defaults":                {chartReading("1", files{"values.yaml": "a: b"}), ".helmignore", "values*.yaml", "values.yaml (listed in .helmignore), helm.values.a"},
+		"a license":               {chartReading(".Files.Get .Values.f", files{"license.txt": "a"}), ".helmignore", "*.txt", "license.txt (listed in .helmignore)"},
 		"read by name":            {chartReading(`.Files.Get "README.md"`, files{"README.md": "a"}), ".helmignore", "*.md", "README.md (listed in .helmignore)"},
 		"read by a computed name": {chartReading(".Files.Get .Values.f", files{"files/a.md": "a"}), ".helmignore", "*.md", "files/a.md (listed in .helmignore)"},
 		"read by the defaults":    {chartReading("tpl .Values.a .", files{"values.yaml": `a: '{{ .Files.Get "a.txt" }}'`, "a.txt": "a"}), ".helmignore", "*.txt", "a.txt (listed in .helmignore)"},
