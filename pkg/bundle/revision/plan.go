@@ -9,6 +9,7 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/common/conditions"
+	"github.com/rancher/fleet/pkg/status/bdstatus"
 )
 
 // History is a Bundle with its revisions, as a user of the CLI sees it.
@@ -305,5 +306,13 @@ func isBad(s Step) bool {
 
 // keepsFailed reports whether a step keeps a revision that is not good, although the Bundle has an earlier one that is.
 func keepsFailed(s Step) bool {
-	return s.Action == Keep && s.To != nil && s.To.Outcome != fleet.RevisionReady && LastGood(s.History.Entries, s.To.Revision) != nil
+	return s.Action == Keep && s.To != nil && s.To.Outcome != fleet.RevisionReady && !waitsOnlyForJob(s) &&
+		LastGood(s.History.Entries, s.To.Revision) != nil
+}
+
+// waitsOnlyForJob reports whether a kept revision runs a Job, and fails nowhere. Going further back would prune that Job.
+func waitsOnlyForJob(s Step) bool {
+	b := s.History.Bundle
+	return b != nil && s.To.Outcome == fleet.RevisionProgressing && conditions.IsTrue(b.Status.Conditions, bdstatus.ConditionJobRunning) &&
+		b.Status.Summary.NotReady+b.Status.Summary.ErrApplied == 0
 }

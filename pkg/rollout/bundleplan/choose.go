@@ -252,6 +252,9 @@ func keepRelease(version *Version, t *Target) choice {
 // placements returns the targets that take part in the candidate's rollout.
 func (p *planner) placements() []stages.Placement {
 	list := p.placementsWithJobs()
+	if p.upgradesInRollback() {
+		return list
+	}
 	for i := range list {
 		list[i] = p.withoutJobInRollback(list[i])
 	}

@@ -20,6 +20,23 @@ func (p *planner) withoutJobInRollback(placement stages.Placement) stages.Placem
 	return placement
 }
 
+// upgradesInRollback reports whether a rollback's revision is newer than that of an unpaused cluster. It is a new version for that
+// cluster, which therefore waits for the Jobs of the others.
+func (p *planner) upgradesInRollback() bool {
+	rollback := p.History.Rollback
+	if rollback.To == 0 || rollback.PerCluster {
+		return false
+	}
+	for i := range p.clusters {
+		if t := p.clusters[i].candidate; t.Deployment != nil && !t.Cluster.Spec.Paused {
+			if own := p.revisionOf(t.Deployment); own > 0 && own < rollback.To {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // waitsOnlyForJob reports whether a revision runs a Job, and is otherwise ready on all connected clusters that have it.
 func (s *Snapshot) waitsOnlyForJob(number int64) (hasJob bool) {
 	for i := range s.Candidate.Targets {

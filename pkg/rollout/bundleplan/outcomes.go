@@ -19,9 +19,8 @@ func (p *planner) progress() revision.Progress {
 	expected, ready := 0, map[int64]int{}
 	count := func(t *Target, number int64) {
 		placement := placementOf(t)
-		// A held release is no evidence. A running Job does not count, or a rollback would skip its version and prune it.
-		placement.Deployment = bdstatus.WithoutRunningJob(t.Deployment)
-		if bd := placement.Deployment; bd != nil {
+		placement.Deployment = t.Deployment // a held release is no evidence
+		if bd := t.Deployment; bd != nil {
 			state, running := bdstatus.Of(bd, bdstatus.Target{Cluster: t.Cluster}), runningID(bd)
 			if !placement.Offline && number == progress.Deployed && state.FailedOn(t.DeploymentID) && state.DeployFailed() {
 				progress.Failed = true

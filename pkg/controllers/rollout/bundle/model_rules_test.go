@@ -204,7 +204,7 @@ func (m *model) isReportedDown(c *modelCluster, b *fleet.Bundle, version string)
 	if !m.isWatched(c, b) || r == nil || r.version != version || bd == nil {
 		return false
 	}
-	awaitsJob := c.isRunningJob(r) && m.ledgerOf(b.Name).rollbackTo == 0 && !m.onlyOrder // only a deadline waits for the last one
+	awaitsJob := c.isRunningJob(r) && m.ledgerOf(b.Name).rollbackTo == 0
 	return r.isDown && !bd.Status.Ready || (r.isRecovering || awaitsJob) && conditions.IsTrue(bd.Status.Conditions, "Unconfirmed")
 }
 

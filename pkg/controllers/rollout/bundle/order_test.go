@@ -167,6 +167,22 @@ func (l *lab) setJob(cluster string, isRunning bool) {
 	l.deployments.Add(bd)
 }
 
+func TestRollbackToAFirstVersionWhoseJobStillRuns(t *testing.T) {
+	l := newLab(t, false)
+	l.join("canary")
+	l.join("prod")
+	l.agent("canary").frozen = true
+	l.push("v1", "")
+	l.setJob("canary", true)
+	l.agent("canary").frozen = false
+	l.settle()
+	l.expectOutcome(fleet.RevisionProgressing)
+	l.push("bad", "")
+	require.True(t, l.rollBack(0, false))
+	l.settle()
+	l.expect("v1 v1")
+}
+
 func TestRunningJob(t *testing.T) {
 	runRules(t, map[string]func(*lab){
 		"the Bundle names it while its cluster is connected": func(l *lab) {
@@ -210,7 +226,7 @@ func TestRunningJob(t *testing.T) {
 			l.setJob("canary", true)
 			l.setJob("prod", true)
 			l.push("v2", "")
-			l.expectOutcome(fleet.RevisionReady)
+			l.expectOutcome(fleet.RevisionProgressing)
 			l.push("bad", "")
 			require.True(l.t, l.rollBack(0, false))
 			l.settle()
@@ -229,6 +245,19 @@ func TestRunningJob(t *testing.T) {
 			l.settle()
 			l.expect("v2 v2")
 		},
+		"with maxUnavailable, production waits in that rollback too": func(l *lab) {
+			limited := "maxUnavailable: 1, " + ungated
+			l.setJob("canary", true)
+			l.push("v2", limited)
+			l.push("bad", limited)
+			l.expect("bad v1")
+			require.True(l.t, l.rollBack(0, false))
+			l.wait(time.Hour)
+			l.expect("v2 v1")
+			l.setJob("canary", false)
+			l.settle()
+			l.expect("v2 v2")
+		},
 		"a rollback to its version skips no approval": func(l *lab) {
 			const gated = "partitions: [{name: canary, clusterName: canary}, {name: prod, clusterName: prod, requireApproval: true}]"
 			l.setJob("canary", true)
@@ -238,6 +267,19 @@ func TestRunningJob(t *testing.T) {
 			l.setJob("canary", false)
 			l.wait(time.Hour)
 			l.expect("v2 v1")
+		},
+		"the hub holds a dependent until it has finished": func(l *lab) {
+			l.define(dependent, "v1", "dependsOn: [{name: "+app+"}]")
+			l.settle()
+			before := l.deployments.Live(placeOf("canary"), dependent).Spec.DeploymentID
+			l.setJob("canary", true)
+			l.push("v2", "")
+			l.define(dependent, "v2", "dependsOn: [{name: "+app+"}]")
+			l.settle()
+			assert.Equal(l.t, before, l.deployments.Live(placeOf("canary"), dependent).Spec.DeploymentID)
+			l.setJob("canary", false)
+			l.settle()
+			assert.Equal(l.t, "v2 v2", l.versions(dependent))
 		},
 		"it does not make a broken version good": func(l *lab) {
 			l.setJob("canary", true)
