@@ -174,7 +174,7 @@ func labels(in Input) map[string]string {
 	if in.Content != "" {
 		all[fleet.ContentNameLabel] = in.Content
 	}
-	if !agent && target.IsBounded(in.Bundle, in.Existing) {
+	if target.HasBounds(in.Bundle) && !target.PredatesBounds(in.Existing) {
 		all[target.BoundedLabel] = "true"
 	}
 	delete(all, names.AgentBundleLabel)

@@ -18,8 +18,8 @@ import (
 const (
 	// BoundsAnnotation has the GitRepo's targets as JSON, on a Bundle that has other ones.
 	BoundsAnnotation = fleet.FleetLabelPrefix + "gitrepo-targets"
-	// BoundedLabel marks a BundleDeployment that was created within its GitRepo's targets. It is removed when its cluster leaves them.
-	// One without the label is from an earlier release, and stays.
+	// BoundedLabel marks a BundleDeployment that was created within its Bundle's bounds. It is removed when its cluster leaves them. One
+	// without the label is from before the bounds, and stays.
 	BoundedLabel = fleet.FleetLabelPrefix + "within-gitrepo-targets"
 )
 
@@ -92,15 +92,6 @@ func LeftOut(facts Facts) (clusters []*fleet.Cluster) {
 		}
 	}
 	return sorted(clusters)
-}
-
-// IsBounded reports whether a BundleDeployment, which is nil if it is new, has BoundedLabel. A new one gets the label even without
-// bounds, because a later commit may add overrideTargets.
-func IsBounded(bundle *fleet.Bundle, bd *fleet.BundleDeployment) bool {
-	if bd != nil {
-		return bd.Labels[BoundedLabel] != ""
-	}
-	return HasBounds(bundle) || bundle.Labels[fleet.RepoLabel] != ""
 }
 
 // PredatesBounds reports whether a cluster that is left out keeps its BundleDeployment, which may be nil.

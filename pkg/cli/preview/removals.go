@@ -28,7 +28,7 @@ func (d *differ) noteLeftOut(name string, before, after *bundle, clusters []*fle
 	for _, cluster := range target.LeftOut(d.head.facts(after, clusters)) {
 		key := d.head.clusterName(cluster)
 		names = append(names, key)
-		kept[key] = wasLeftOut[key]
+		kept[key] = !wasBounded || wasLeftOut[key]
 	}
 	if len(names) > 0 {
 		d.note(name, names, "overrideTargets selects clusters that the GitRepo does not target, so they do not get this version")

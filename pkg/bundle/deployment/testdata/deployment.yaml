@@ -10,7 +10,6 @@ metadata:
     fleet.cattle.io/content-name: s-new
     fleet.cattle.io/managed: "true"
     fleet.cattle.io/repo-name: repo
-    fleet.cattle.io/within-gitrepo-targets: "true"
     team: blue
   name: app
   namespace: cluster-ws-edge-0123456789ab

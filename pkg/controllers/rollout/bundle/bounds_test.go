@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
@@ -66,27 +65,8 @@ func TestClusterThatHadTheBundleOutsideTheBoundsKeepsIt(t *testing.T) {
 	assert.Equal(t, []string{"a", "b"}, w.deployedOn())
 }
 
-func TestBundleThatGetsBoundsLaterLeavesAClusterOutsideThem(t *testing.T) {
-	l := newLab(t, false)
-	l.join("canary")
-	l.join("prod")
-	l.push("v1", "")
-	for _, targets := range [][]fleet.GitTarget{{{ClusterName: "canary"}, {ClusterName: "prod"}}, nil, {{ClusterName: "prod"}}} {
-		require.NotNil(t, l.deployment("canary"))
-		b := l.bundles.Live(workspace, app)
-		target.SetBounds(b, &fleet.GitRepo{Spec: fleet.GitRepoSpec{Targets: targets}})
-		l.bundles.Add(b)
-		l.settle()
-	}
-	assert.Nil(t, l.deployment("canary"))
-	assert.NotNil(t, l.deployment("prod"))
-}
-
 func TestRenamedBundleKeepsRunningOutsideTheBounds(t *testing.T) {
 	l := labWithClaim(t)
-	old := l.deployment("canary").DeepCopy()
-	delete(old.Labels, target.BoundedLabel) // as an earlier release created it
-	l.deployments.Add(old)
 	l.define("renamed", "v1", "", withManifest("PersistentVolumeClaim", "data"), func(b *fleet.Bundle) {
 		target.SetBounds(b, &fleet.GitRepo{Spec: fleet.GitRepoSpec{Targets: []fleet.GitTarget{{ClusterName: "prod"}}}})
 	})
