@@ -40,7 +40,7 @@ func TestANewlyIgnoredFileFreezesTheBundleOrChangesNothing(t *testing.T) {
 		want             string
 	}{
 		"README":                  {chartReading(".Files.Get .Values.f", files{"README.md": "a"}), ".helmignore", "*.md", ""},
-		"folder of documents":     {files{"a.yaml": configMap, "docs/a.md": "a"}, ".fleetignore", "docs/", ""},
+		"folder of documents":     {files{"a.yaml": configMap, "notes/a.md": "a"}, ".fleetignore", "notes/", ""},
 		"tests of a chart":        {chartReading(`.Files.Get "a.txt"`, files{"a.txt": "a", "tests/values.yaml": "a: b"}), ".helmignore", "tests/", ""},
 		"empty defaults":          {chartReading("1", files{"values.yaml": "# none"}), ".helmignore", "values*.yaml", ""},
 		"defaults":                {chartReading("1", files{"values.yaml": "a: b"}), ".helmignore", "values*.yaml", "values.yaml (listed in .helmignore), helm.values.a"},
@@ -61,8 +61,8 @@ func TestANewlyIgnoredFileFreezesTheBundleOrChangesNothing(t *testing.T) {
 }
 
 func TestOnlyWhatAnEarlierReleaseBuiltDifferentlyIsEquivalent(t *testing.T) {
-	before := files{"a.yaml": configMap, "a.txt": "a", "docs/a.md": "a"}
-	repo, stored := with(before, files{".fleetignore": "docs/\n*.md\n!README.md"}), storedAs(t, "", before)
+	before := files{"a.yaml": configMap, "a.txt": "a", "notes/a.md": "a"}
+	repo, stored := with(before, files{".fleetignore": "notes/\n*.md\n!README.md"}), storedAs(t, "", before)
 	assert.True(t, keeps(t, with(repo, files{"README.md": "a"}), stored), "an exception")
 	assert.False(t, keeps(t, with(repo, files{"a.txt": "b"}), stored), "a changed file")
 	assert.False(t, keeps(t, with(repo, files{"b.txt": "b"}), stored), "an added file")

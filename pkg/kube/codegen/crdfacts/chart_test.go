@@ -45,6 +45,7 @@ type definition struct {
 				Type     string `json:"type"`
 				JSONPath string `json:"jsonPath"`
 			} `json:"additionalPrinterColumns"`
+			SelectableFields []map[string]string `json:"selectableFields"`
 		} `json:"versions"`
 	} `json:"spec"`
 }
@@ -131,6 +132,10 @@ func TestKindsAreServedAsOtherProgramsExpect(t *testing.T) {
 			assert.Equal(t, !slices.Contains(withoutStatus, kind), hasStatus)
 		})
 	}
+}
+
+func TestClusterRegistrationsCanBeSelectedByTheirCluster(t *testing.T) {
+	assert.Equal(t, []map[string]string{{"jsonPath": ".status.clusterName"}}, definitions(t)["ClusterRegistration"].Spec.Versions[0].SelectableFields)
 }
 
 func TestPrinterColumns(t *testing.T) {
