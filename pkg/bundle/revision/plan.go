@@ -9,7 +9,6 @@ import (
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/common/conditions"
-	"github.com/rancher/fleet/pkg/status/bdstatus"
 )
 
 // History is a Bundle with its revisions, as a user of the CLI sees it.
@@ -310,9 +309,12 @@ func keepsFailed(s Step) bool {
 		LastGood(s.History.Entries, s.To.Revision) != nil
 }
 
+// conditionJobRunning is bdstatus.ConditionJobRunning, whose folder is above this one.
+const conditionJobRunning = "JobRunning"
+
 // waitsOnlyForJob reports whether a kept revision runs a Job, and fails nowhere. Going further back would prune that Job.
 func waitsOnlyForJob(s Step) bool {
 	b := s.History.Bundle
-	return b != nil && s.To.Outcome == fleet.RevisionProgressing && conditions.IsTrue(b.Status.Conditions, bdstatus.ConditionJobRunning) &&
+	return b != nil && s.To.Outcome == fleet.RevisionProgressing && conditions.IsTrue(b.Status.Conditions, conditionJobRunning) &&
 		b.Status.Summary.NotReady+b.Status.Summary.ErrApplied == 0
 }

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/utils/ptr"
 )
 
 // ProxySecret in the agent's namespace has the proxy URLs that contain a password, by the names of their variables.
@@ -37,8 +36,11 @@ func HideProxyPasswords(variables []corev1.EnvVar) (hidden []corev1.EnvVar, data
 // ProxyKeys returns the keys of ProxySecret without which a Pod with these variables cannot start.
 func ProxyKeys(variables []corev1.EnvVar) (keys []string) {
 	for _, v := range variables {
-		if from := v.ValueFrom; from != nil && from.SecretKeyRef != nil && from.SecretKeyRef.Name == ProxySecret && !ptr.Deref(from.SecretKeyRef.Optional, false) {
-			keys = append(keys, from.SecretKeyRef.Key)
+		if v.ValueFrom == nil {
+			continue
+		}
+		if ref := v.ValueFrom.SecretKeyRef; ref != nil && ref.Name == ProxySecret && (ref.Optional == nil || !*ref.Optional) {
+			keys = append(keys, ref.Key)
 		}
 	}
 	return keys
