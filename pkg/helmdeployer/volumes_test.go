@@ -260,53 +260,6 @@ func TestNamespaceIsRetainedForAnUndeclaredClaim(t *testing.T) {
 	assert.Equal(t, "false", w.Object("Namespace", "", "db").GetLabels()[cluster.PruneLabel], "it is not drift")
 }
 
-func TestNamespaceThatMayNotBeCheckedIsNotRetainedDuringAnOutage(t *testing.T) {
-	w := newNamespaceWorld(t)
-	w.deploy(declaring("web", "shop"))
-	w.breaks(func(rw http.ResponseWriter, r *http.Request) bool {
-		switch {
-		case onPath(r, "/apis/example.com/"):
-			kubetest.Fail(rw, http.StatusServiceUnavailable, metav1.StatusReasonServiceUnavailable, "unavailable")
-		case onPath(r, "/namespaces/shop/services"):
-			kubetest.Fail(rw, http.StatusForbidden, metav1.StatusReasonForbidden, "forbidden")
-		default:
-			return false
-		}
-		return true
-	})
-	guards, retained := retaining()
-	require.NoError(t, w.d.Uninstall(t.Context(), guards, "web"))
-	assert.True(t, w.has("Namespace", "", "shop"))
-	assert.Empty(t, retained.volumes, "its expiry could never check it")
-}
-
-func TestNamespaceThatCannotBeCheckedIsDeletedLater(t *testing.T) {
-	deleted := releasedIn("shop", declaring("web"))
-	deleted.Options.DeleteNamespace = true
-	for name, job := range map[string]Job{"declared": declaring("web", "shop"), "deleteNamespace": deleted} {
-		for _, retentionIsOff := range []bool{false, true} {
-			w := newNamespaceWorld(t)
-			w.deploy(job)
-			guards, retained := retaining()
-			if retentionIsOff {
-				guards = Safeguards{DeleteVolumes: true, RetainConfig: guards.RetainVolumes}
-			}
-			w.breaks(func(rw http.ResponseWriter, r *http.Request) bool {
-				if onPath(r, "/apis/example.com/") {
-					kubetest.Fail(rw, http.StatusServiceUnavailable, metav1.StatusReasonServiceUnavailable, "unavailable")
-				}
-				return onPath(r, "/apis/example.com/")
-			})
-			require.NoError(t, w.d.Uninstall(t.Context(), guards, "web"))
-			require.Contains(t, retained.volumes, "shop", name)
-			assertExpiry(t, w.d, guards, retained.volumes["shop"], VolumeInUse, "cannot check what it holds")
-			w.breaks(nil)
-			assertExpiry(t, w.d, guards, retained.volumes["shop"], VolumeGone, "")
-			assert.False(t, w.has("Namespace", "", "shop"), name)
-		}
-	}
-}
-
 func TestClaimsOfAStatefulSetOutliveIt(t *testing.T) {
 	w := newWorld(t)
 	d := w.deployer()

@@ -90,7 +90,6 @@ func (c *Client) observeContents(s *step) error {
 	found, err := c.findProtectedIn(s)
 	if s.facts.protectedContent = found; found == "" && err != nil {
 		s.facts.uncheckedContent = err.Error()
-		s.facts.canCheckLater = s.facts.isNamespace && !apierrors.IsForbidden(err) && c.volumeStore() != nil
 		if s.facts.isNamespace && apierrors.IsForbidden(err) { // the error names only the first
 			s.facts.uncheckedContent = "it needs list on every namespaced kind: " + err.Error()
 		}
@@ -116,9 +115,6 @@ func (c *Client) findProtectedIn(s *step) (string, error) {
 			return o.String() + ", " + why, nil
 		}
 		errs = append(errs, err)
-	}
-	if i := slices.IndexFunc(errs, apierrors.IsForbidden); i >= 0 { // it outlasts the other errors
-		return "", errs[i]
 	}
 	return "", cmp.Or(doubt, cmp.Or(errs...))
 }

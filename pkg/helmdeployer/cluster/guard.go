@@ -74,8 +74,6 @@ type namespaceFacts struct {
 	foreignRelease, changedRelease string
 	// neededClaim names a claim in it that must not be deleted yet, and says why.
 	neededClaim string
-	// canCheckLater is set if only a temporary error, such as an unavailable API, keeps it. Its expiry checks its contents again.
-	canCheckLater bool
 }
 
 // guard decides every deletion of a client. No later observation turns another action into actionDelete.
@@ -165,8 +163,6 @@ func whyContentsStay(f objectFacts) string {
 func keptNamespaceAction(f objectFacts) objectAction {
 	isPermanent := f.protected || f.protectedContent != "" || (f.occupant != "" && !f.occupantIsPending)
 	switch {
-	case f.canCheckLater && f.cause != causeHookPolicy:
-		return actionRetain
 	case f.cause == causeDropped, f.cause == causeExpiry && isPermanent:
 		return actionKeep
 	case f.cause == causeExpiry:

@@ -95,15 +95,7 @@ func (c *Client) recordVolumes(steps ...*step) error {
 			}
 		}
 	}
-	return errors.Join(record(c.volumeStore(), volumes), record(c.ConfigRetention, config))
-}
-
-// volumeStore falls back to ConfigRetention, because a Namespace that could not be checked is retained even if retention is off.
-func (c *Client) volumeStore() func([]Volume) error {
-	if c.Retention != nil {
-		return c.Retention
-	}
-	return c.ConfigRetention
+	return errors.Join(record(c.Retention, volumes), record(c.ConfigRetention, config))
 }
 
 func record(store func([]Volume) error, volumes []Volume) error {
