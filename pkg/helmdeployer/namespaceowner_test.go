@@ -140,50 +140,26 @@ func TestRetainedNamespaceKeepsItsOriginUnlessOthersUseIt(t *testing.T) {
 		meanwhile func(namespaceWorld)
 		want      nsorigin.Origin
 	}{
-		"unused":          {func(namespaceWorld) {}, nsorigin.Created},
+		"renamed folder":  {func(namespaceWorld) {}, nsorigin.Created},
 		"foreign release": {func(w namespaceWorld) { w.putManualRevision("shop", "db", 1) }, nsorigin.Adopted},
-		"foreign claim":   {func(w namespaceWorld) { w.putClaim("shop", "foreign") }, nsorigin.Adopted},
-		"replaced claim": {func(w namespaceWorld) {
-			w.Remove(claimKind, "shop", "data-db-0")
-			w.putClaim("shop", "data-db-0")
+		"foreign claim": {func(w namespaceWorld) {
+			w.put(&corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "foreign"}})
 		}, nsorigin.Adopted},
-		"claims cannot be listed": {func(w namespaceWorld) { w.forbidsReading("/shop/persistentvolumeclaims") }, nsorigin.Adopted},
 	} {
-		for _, successor := range []string{"old", "renamed"} {
-			t.Run(name+"/"+successor, func(t *testing.T) {
-				w := newNamespaceWorld(t)
-				w.deploy(withUID("first", raw("old", manifests...)))
-				w.putClaim("shop", "data-db-0") // as a StatefulSet does
-				guards, retained := retaining()
-				require.NoError(t, w.d.Uninstall(t.Context(), guards, "old"))
-				require.Contains(t, retained.volumes, "shop")
-				test.meanwhile(w)
+		t.Run(name, func(t *testing.T) {
+			w := newNamespaceWorld(t)
+			w.deploy(withUID("first", raw("old", manifests...)))
+			guards, retained := retaining()
+			require.NoError(t, w.d.Uninstall(t.Context(), guards, "old"))
+			require.Contains(t, retained.volumes, "shop")
+			test.meanwhile(w)
 
-				w.deploy(withUID("second", raw(successor, manifests...)))
-				w.breaks(nil)
-				live := w.Object("Namespace", "", "shop")
-				assert.Equal(t, test.want, nsorigin.Of(live))
-				assert.NotContains(t, live.GetAnnotations(), "fleet.cattle.io/retained-with-claims")
-				w.uninstall(successor)
-				assert.Equal(t, test.want == nsorigin.Adopted, w.has("Namespace", "", "shop"))
-			})
-		}
+			w.deploy(withUID("second", raw("new", manifests...)))
+			assert.Equal(t, test.want, nsorigin.Of(w.Object("Namespace", "", "shop")))
+			w.uninstall("new")
+			assert.Equal(t, test.want == nsorigin.Adopted, w.has("Namespace", "", "shop"))
+		})
 	}
-}
-
-func (w *world) putClaim(namespace, name string) {
-	w.put(&corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}})
-}
-
-// forbidsReading denies the reads whose path ends in a suffix.
-func (w *world) forbidsReading(suffix string) {
-	w.breaks(func(rw http.ResponseWriter, r *http.Request) bool {
-		denied := !isWrite(r) && strings.HasSuffix(r.URL.Path, suffix)
-		if denied {
-			kubetest.Fail(rw, http.StatusForbidden, metav1.StatusReasonForbidden, "forbidden")
-		}
-		return denied
-	})
 }
 
 func TestNamespaceThatMovesToAManualReleaseKeepsItsLabels(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -49,7 +50,13 @@ func TestPruningWithRestrictedPermissions(t *testing.T) {
 				owner = metav1.OwnerReference{APIVersion: live.GetAPIVersion(), Kind: test.owner, Name: "db", UID: live.GetUID()}
 			}
 			w.put(&corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: appNamespace, Name: "data", OwnerReferences: []metav1.OwnerReference{owner}}})
-			w.forbidsReading(test.forbidden)
+			w.breaks(func(rw http.ResponseWriter, r *http.Request) bool {
+				denied := !isWrite(r) && strings.HasSuffix(r.URL.Path, test.forbidden)
+				if denied {
+					kubetest.Fail(rw, http.StatusForbidden, metav1.StatusReasonForbidden, "forbidden")
+				}
+				return denied
+			})
 
 			deployed, err := d.Deploy(t.Context(), guards, raw("app", configMap("a", "x")))
 			if test.err != "" {
@@ -116,4 +123,15 @@ func TestRestrictedAgentReportsAKeptNamespaceInItsOwn(t *testing.T) {
 	require.Len(t, events, 1)
 	assert.Equal(t, corev1.ObjectReference{APIVersion: "v1", Kind: "Namespace", Namespace: agentNamespace, Name: "shop"}, events[0].InvolvedObject)
 	assert.Contains(t, events[0].Message, "it needs list on every namespaced kind: listing services")
+}
+
+// forbidsReading denies the reads whose path ends in a suffix.
+func (w *world) forbidsReading(suffix string) {
+	w.breaks(func(rw http.ResponseWriter, r *http.Request) bool {
+		denied := !isWrite(r) && strings.HasSuffix(r.URL.Path, suffix)
+		if denied {
+			kubetest.Fail(rw, http.StatusForbidden, metav1.StatusReasonForbidden, "forbidden")
+		}
+		return denied
+	})
 }

@@ -64,7 +64,7 @@ func (c *Client) ExpireVolume(v Volume, checkOnly bool) (VolumeState, string, er
 		return "", "", failed("checking", info, err)
 	case found.state == VolumeAdopted:
 		// PruneLabel stays, or the bundle that dropped it would report it as drift.
-		metadata := map[string]any{"resourceVersion": live.GetResourceVersion(), "annotations": retentionRemoval(live)}
+		metadata := map[string]any{"resourceVersion": live.GetResourceVersion(), "annotations": map[string]any{retainedAnnotation: nil}}
 		if _, err := c.patch(c.agent(), info, map[string]any{"metadata": metadata}); err != nil {
 			return "", "", failed("updating", info, err)
 		}

@@ -89,24 +89,21 @@ func (c *Client) isForeignRevision(id history.ID) (bool, error) {
 	return history.Exists(c.ctx, c.agent().Metadata, id)
 }
 
-// keepsOrigin reports whether a Namespace is still retained, and has neither a Helm release that is not Fleet's nor a claim that
-// was not retained with it. It is false if the agent may not check that.
-func (c *Client) keepsOrigin(info *resource.Info, live metav1.Object) (bool, error) {
-	if !isRetained(live) {
-		return false, nil
-	}
+// mayHoldForeignData reports whether a retained Namespace has a Helm release that is not Fleet's, or a claim that was not retained
+// with it. It is true if the agent may not check that.
+func (c *Client) mayHoldForeignData(info *resource.Info) (bool, error) {
 	s := &step{info: info, facts: objectFacts{namespaceFacts: namespaceFacts{isNamespace: true}}}
-	if err := c.observeReleases(s); err != nil || s.facts.foreignRelease != "" || s.facts.releasesUnknown {
-		return false, ignoreForbidden(err)
+	if err := c.observeReleases(s); err != nil {
+		return false, err
+	}
+	if s.facts.foreignRelease != "" || s.facts.releasesUnknown {
+		return true, nil
 	}
 	claims, err := c.claimsIn(info.Name)
-	if err != nil {
-		return false, ignoreForbidden(err)
+	if apierrors.IsForbidden(err) {
+		return true, nil
 	}
-	held := heldClaimsOf(live)
-	return !slices.ContainsFunc(claims, func(claim metav1.PartialObjectMetadata) bool {
-		return !isRetained(&claim) && !slices.Contains(held, string(claim.UID))
-	}), nil
+	return slices.ContainsFunc(claims, func(claim metav1.PartialObjectMetadata) bool { return !isRetained(&claim) }), err
 }
 
 // observeEarlierRetention keeps an immediate deletion of a Namespace from cutting short the retention of other data in it.

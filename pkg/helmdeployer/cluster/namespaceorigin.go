@@ -109,13 +109,9 @@ func (c *Client) AdoptIfLeftBehind(name string) error {
 		if !c.appearsOwned(live) || c.Bundle.IsSubjectOf(live) {
 			return nil
 		}
-		keepsOrigin, err := c.keepsOrigin(info, live)
-		if err != nil {
-			return err
-		}
 		record := map[string]any{nsorigin.UIDAnnotation: c.Bundle.UID}
 		metadata := map[string]any{"resourceVersion": live.GetResourceVersion(), "annotations": record}
-		if !keepsOrigin && live.GetAnnotations()[nsorigin.UIDAnnotation] != nsorigin.HandedOver {
+		if live.GetAnnotations()[nsorigin.UIDAnnotation] != nsorigin.HandedOver {
 			record[nsorigin.Annotation] = c.Bundle.OriginOf(live, false)
 			managedFields, err := withFieldsSetAside(live)
 			if err != nil {
@@ -160,7 +156,8 @@ func (c *Client) isOwnedByFleet(info *resource.Info, live metav1.Object) (bool, 
 	case live.GetAnnotations()[render.SetAnnotation] == "":
 		return hasHookAnnotation(live) && nsorigin.Of(live) != nsorigin.Unknown, nil // hooks name no release
 	case others && isRetained(live): // a renamed folder may arrive late, but so may an unrelated bundle
-		return c.keepsOrigin(info, live)
+		foreign, err := c.mayHoldForeignData(info)
+		return !foreign, err
 	case others:
 		return c.isDeclared(idOf(info), live)
 	}

@@ -32,8 +32,6 @@ type step struct {
 	version string
 	// wasRetained is set if an earlier operation has retained it.
 	wasRetained bool
-	// heldClaims are the UIDs of a Namespace's claims that are not retained themselves.
-	heldClaims []string
 	// receivers declare the object. denied is set once none of them had permission to take it.
 	receivers []Receiver
 	denied    bool
@@ -183,12 +181,7 @@ func (c *Client) observeData(s *step) error {
 		s.facts.holdsData = true
 	case namespaceKind:
 		claims, err := c.claimsIn(s.info.Name)
-		s.facts.holdsData, s.heldClaims = len(claims) > 0, nil
-		for _, claim := range claims {
-			if !isRetained(&claim) {
-				s.heldClaims = append(s.heldClaims, string(claim.UID))
-			}
-		}
+		s.facts.holdsData = len(claims) > 0
 		return err
 	}
 	return nil
@@ -289,13 +282,6 @@ func (c *Client) deleteObject(info *resource.Info, uid types.UID, version string
 
 func ignoreNotFound(err error) error {
 	if apierrors.IsNotFound(err) {
-		return nil
-	}
-	return err
-}
-
-func ignoreForbidden(err error) error {
-	if apierrors.IsForbidden(err) {
 		return nil
 	}
 	return err

@@ -24,13 +24,6 @@ import (
 // retainedAnnotation marks a retained object with the release that dropped it. Adoption removes it.
 const retainedAnnotation = names.RetainedFromAnnotation
 
-// heldClaimsAnnotation has the UIDs of the undeclared claims that a Namespace was retained with, such as a StatefulSet's. A claim
-// beyond maxHeldClaims counts as foreign, which deletes nothing.
-const (
-	heldClaimsAnnotation = names.Prefix + "retained-with-claims"
-	maxHeldClaims        = 1000
-)
-
 var (
 	claimKind       = schema.GroupKind{Kind: "PersistentVolumeClaim"}
 	volumeKind      = schema.GroupKind{Kind: "PersistentVolume"}
@@ -116,31 +109,17 @@ func (c *Client) finishRetention(steps []*step) {
 	}
 }
 
-func (c *Client) retainedMetadata(heldClaims ...string) map[string]any {
-	annotations := map[string]string{retainedAnnotation: c.release.Namespace + "/" + c.release.Name}
-	if len(heldClaims) > 0 {
-		annotations[heldClaimsAnnotation] = strings.Join(heldClaims[:min(len(heldClaims), maxHeldClaims)], " ")
+func (c *Client) retainedMetadata() map[string]any {
+	return map[string]any{
+		"labels":      map[string]any{PruneLabel: "false"},
+		"annotations": map[string]any{retainedAnnotation: c.release.Namespace + "/" + c.release.Name},
 	}
-	return map[string]any{"labels": map[string]any{PruneLabel: "false"}, "annotations": annotations}
-}
-
-func heldClaimsOf(namespace metav1.Object) []string {
-	return strings.Fields(namespace.GetAnnotations()[heldClaimsAnnotation])
-}
-
-// retentionRemoval returns the patch that removes the annotations of a retained object.
-func retentionRemoval(live metav1.Object) map[string]*string {
-	removed := map[string]*string{retainedAnnotation: nil}
-	if len(heldClaimsOf(live)) > 0 {
-		removed[heldClaimsAnnotation] = nil
-	}
-	return removed
 }
 
 // markRetained labels and annotates an object that stays. The agent records each volume before it leaves the release, so that a
 // crash cannot lose track of one.
 func (c *Client) markRetained(s *step) error {
-	metadata := c.retainedMetadata(s.heldClaims...)
+	metadata := c.retainedMetadata()
 	metadata["resourceVersion"] = s.version
 	_, err := c.patchToProtect(s, s.info, map[string]any{"metadata": metadata})
 	return err
@@ -165,7 +144,7 @@ func (c *Client) endRetention(info *resource.Info, live metav1.Object) (*unstruc
 	return c.patch(c.identity, info, map[string]any{"metadata": map[string]any{
 		"resourceVersion": live.GetResourceVersion(),
 		"labels":          map[string]any{PruneLabel: nil},
-		"annotations":     retentionRemoval(live),
+		"annotations":     map[string]any{retainedAnnotation: nil},
 	}})
 }
 
@@ -177,7 +156,7 @@ func (c *Client) retainAgain(info *resource.Info, before metav1.Object) {
 	}
 	live, err := c.get(info)
 	if live != nil && live.GetUID() == before.GetUID() && releaseOf(live) == releaseOf(before) {
-		s := &step{info: info, action: actionRetain, uid: live.GetUID(), version: live.GetResourceVersion(), heldClaims: heldClaimsOf(before)}
+		s := &step{info: info, action: actionRetain, uid: live.GetUID(), version: live.GetResourceVersion()}
 		defer c.finishRetention([]*step{s})
 		if err = c.recordVolumes(s); err == nil {
 			err = c.markRetained(s)

@@ -36,7 +36,7 @@ func (c *Client) conflictsWithRetained(info *resource.Info, err error) bool {
 func retainedVolumeError(info *resource.Info, rejection error) error {
 	cause := fmt.Sprintf("%s is retained from an earlier deployment, and cannot be changed: declare it as it was; or, %s",
 		describe(info), pruneAdvice(path.Join(info.Namespace, info.Name)))
-	return shortcause.With(fmt.Errorf("%s: %w", cause, shorten(rejection)), cause)
+	return shortcause.With(fmt.Errorf("%w; %s", shorten(rejection), cause), cause) // a message that is too long keeps its end
 }
 
 // CheckReservedVolumes refuses a new claim that could never bind, because its PersistentVolume is reserved for a claim that was
@@ -79,4 +79,11 @@ func (c *Client) checkReservation(claim ObjectID, volumeName string) error {
 		return fmt.Errorf("%s the retained claim %s: declare that claim instead, or use another volume", cause, name)
 	}
 	return fmt.Errorf("%s the retained claim %s: declare that claim instead; or, %s", cause, name, pruneAdvice(name, volumeName))
+}
+
+func ignoreForbidden(err error) error {
+	if apierrors.IsForbidden(err) {
+		return nil
+	}
+	return err
 }
