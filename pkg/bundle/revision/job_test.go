@@ -24,4 +24,8 @@ func TestARollbackMayKeepABundleThatWaitsOnlyForAJob(t *testing.T) {
 	assert.False(t, isBad(step))
 	b.Status.Summary.NotReady = 1
 	assert.True(t, isBad(step), "with a cluster that is not ready")
+
+	b.Status = fleet.BundleStatus{}
+	conditions.SetCondition(&b.Status.Conditions, fleet.BundleConditionReady, metav1.ConditionFalse, fleet.BundleDeploymentReasonWaitingForDependency, "", time.Time{})
+	assert.False(t, isBad(step), "behind a dependency, whose own step decides")
 }

@@ -305,16 +305,21 @@ func isBad(s Step) bool {
 
 // keepsFailed reports whether a step keeps a revision that is not good, although the Bundle has an earlier one that is.
 func keepsFailed(s Step) bool {
-	return s.Action == Keep && s.To != nil && s.To.Outcome != fleet.RevisionReady && !waitsOnlyForJob(s) &&
+	return s.Action == Keep && s.To != nil && s.To.Outcome != fleet.RevisionReady && !onlyWaits(s) &&
 		LastGood(s.History.Entries, s.To.Revision) != nil
 }
 
 // conditionJobRunning is bdstatus.ConditionJobRunning, whose folder is above this one.
 const conditionJobRunning = "JobRunning"
 
-// waitsOnlyForJob reports whether a kept revision runs a Job, and fails nowhere. Going further back would prune that Job.
-func waitsOnlyForJob(s Step) bool {
+// onlyWaits reports whether a kept revision fails nowhere, and waits for its own Job or for a dependency, which may be running one.
+// Going further back would prune that Job.
+func onlyWaits(s Step) bool {
 	b := s.History.Bundle
-	return b != nil && s.To.Outcome == fleet.RevisionProgressing && conditions.IsTrue(b.Status.Conditions, conditionJobRunning) &&
-		b.Status.Summary.NotReady+b.Status.Summary.ErrApplied == 0
+	if b == nil || s.To.Outcome != fleet.RevisionProgressing || b.Status.Summary.NotReady+b.Status.Summary.ErrApplied > 0 {
+		return false
+	}
+	ready := conditions.GetCondition(b.Status.Conditions, fleet.BundleConditionReady)
+	waitsForDependency := ready != nil && ready.Reason == fleet.BundleDeploymentReasonWaitingForDependency
+	return waitsForDependency || conditions.IsTrue(b.Status.Conditions, conditionJobRunning)
 }
