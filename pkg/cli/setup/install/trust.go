@@ -44,11 +44,15 @@ func needsSystemStore(ctx context.Context, current *release.Release, values char
 
 // needsProbe reports whether a hub without a mode loses the former default, or keeps its CA for a new address.
 func needsProbe(current *release.Release, values chartutil.Values) bool {
-	if _, hasMode := values[tlsModeValue]; hasMode || current == nil || current.Chart == nil {
+	if text(values, tlsModeValue) != "" || current == nil || current.Chart == nil {
 		return false
 	}
+	if hadSystemStore(current) {
+		_, asksForNewDefault := values[tlsModeValue]
+		return !asksForNewDefault
+	}
 	keeps := func(key string) bool { return text(current.Config, key) == text(values, key) }
-	return hadSystemStore(current) || keeps(registration.KeyAPIServerCA) && !keeps(registration.KeyAPIServerURL)
+	return keeps(registration.KeyAPIServerCA) && !keeps(registration.KeyAPIServerURL)
 }
 
 // hadSystemStore reports whether the release's chart has the former default.

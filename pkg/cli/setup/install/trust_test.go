@@ -55,6 +55,8 @@ func TestAnExistingHubIsProbedIfItsCAMayNoLongerSuffice(t *testing.T) {
 	}{
 		"the former default":        {"agentTLSMode: system-store", installed, true},
 		"a new address":             {"", "apiServerURL: new, apiServerCA: ca", true},
+		"the new default":           {"agentTLSMode: system-store", installed + ", agentTLSMode: ''", false},
+		"a new address, empty mode": {"", "apiServerURL: new, apiServerCA: ca, agentTLSMode: ''", true},
 		"no change":                 {"", installed, false},
 		"a new address with its CA": {"", "apiServerURL: new, apiServerCA: other", false},
 		"a new address with a mode": {"", "apiServerURL: new, apiServerCA: ca, agentTLSMode: strict", false},
