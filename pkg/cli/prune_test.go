@@ -44,7 +44,9 @@ func TestConcurrentPrunesKeepEachOthersRequests(t *testing.T) {
 		c := h.edge()
 		c.Spec.PruneReleases = []string{"obsolete"}
 		h.put("Cluster", c)
-		first, second := startCommand(t, "cluster prune edge --volume a/data --yes"), startCommand(t, "cluster prune edge --volume b/data --yes")
+		first := startCommand(t, "cluster prune edge --volume a/data --yes")
+		synctest.Wait() // in one process, the commands share the library's help flag
+		second := startCommand(t, "cluster prune edge --volume b/data --yes")
 		synctest.Wait()
 		assert.Equal(t, []string{"a", "b"}, slices.Sorted(slices.Values(h.edge().Spec.PruneReleases)))
 
