@@ -61,7 +61,7 @@ func (m *crdMonitor) run(ctx context.Context) {
 	}
 }
 
-// compare downloads the document only if it has changed.
+// compare downloads the document only if it has changed. The index can lag behind it, so an outdated result is confirmed once.
 func (m *crdMonitor) compare(ctx context.Context) error {
 	url, err := m.documentURL(ctx)
 	if err != nil || url == m.document {
@@ -77,11 +77,17 @@ func (m *crdMonitor) compare(ctx context.Context) error {
 	}
 	outdated := slices.Sorted(maps.Keys(missing))
 	for _, resource := range outdated {
+		if slices.Contains(m.outdated, resource) {
+			continue
+		}
 		logrus.Warnf("Upgrade the fleet-crd chart: CRD %s.%s is older than this controller, so the API server drops %.500s",
 			resource, fleet.SchemeGroupVersion.Group, strings.Join(missing[resource], ", "))
 	}
 	if len(outdated) == 0 && len(m.outdated) > 0 {
 		logrus.Info("The CRDs are up to date")
+	}
+	if len(outdated) > 0 && len(m.outdated) == 0 {
+		url = ""
 	}
 	m.document, m.outdated = url, outdated
 	return nil
