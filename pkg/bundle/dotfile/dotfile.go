@@ -184,7 +184,9 @@ func (r *References) DependsOn(name string) bool {
 		return r.Reads(name)
 	}
 	top, _, _ := strings.Cut(name, "/")
-	return top != "templates" && top != "charts" && (r.ReadsAny(name) || r.Whole || r.Computed && !aboutChart.MatchString(name))
+	isInFiles := top != "templates" && top != "charts"
+	mayBeComputed := r.Computed && !aboutChart.MatchString(name)
+	return isInFiles && (r.ReadsAny(name) || r.Whole || mayBeComputed)
 }
 
 // NamesLiterally reports whether the chart reads a file by its name.

@@ -305,8 +305,8 @@ func isBad(s Step) bool {
 
 // keepsFailed reports whether a step keeps a revision that is not good, although the Bundle has an earlier one that is.
 func keepsFailed(s Step) bool {
-	return s.Action == Keep && s.To != nil && s.To.Outcome != fleet.RevisionReady && !onlyWaits(s) &&
-		LastGood(s.History.Entries, s.To.Revision) != nil
+	keepsUnready := s.Action == Keep && s.To != nil && s.To.Outcome != fleet.RevisionReady
+	return keepsUnready && !onlyWaits(s) && LastGood(s.History.Entries, s.To.Revision) != nil
 }
 
 // conditionJobRunning is bdstatus.ConditionJobRunning, whose folder is above this one.

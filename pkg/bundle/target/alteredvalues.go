@@ -175,7 +175,9 @@ func (v templatedValue) checkChange(output string, inputs []templateInput) error
 	// A template prints a large float with an exponent.
 	number, err := strconv.ParseFloat(output, 64)
 	_, isBoolean := v.result.(bool)
-	if printed(v.result) == output || isBoolean && strings.EqualFold(printed(v.result), output) || err == nil && fmt.Sprint(number) == output {
+	isSameBoolean := isBoolean && strings.EqualFold(printed(v.result), output)
+	isSameNumber := err == nil && fmt.Sprint(number) == output
+	if printed(v.result) == output || isSameBoolean || isSameNumber {
 		return nil
 	}
 	switch v.result.(type) {

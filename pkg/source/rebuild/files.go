@@ -85,7 +85,9 @@ func KeepResources(have, want *fleet.Bundle) {
 	// Upstream Fleet skips hidden files, such as the .helmignore of a downloaded chart. That matters only if the chart reads them.
 	isRead := chartReaders(maps.Clone(after.files), after.spec)
 	maps.DeleteFunc(after.files, func(name string, _ []byte) bool {
-		return nested && before.files[name] == nil && strings.HasPrefix(name, ".chart/") && strings.Contains(name, "/.") && !isRead(name)
+		isHiddenInChart := strings.HasPrefix(name, ".chart/") && strings.Contains(name, "/.")
+		wasSkipped := nested && isHiddenInChart && before.files[name] == nil
+		return wasSkipped && !isRead(name)
 	})
 	if maps.EqualFunc(before.files, after.files, bytes.Equal) {
 		want.Spec.Resources = slices.Clone(old)
