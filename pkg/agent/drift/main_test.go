@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 
 // clusterScoped are the kinds of these tests that have no namespace.
 var clusterScoped = []string{"Namespace", "ClusterRole", "CustomResourceDefinition", "MutatingWebhookConfiguration",
-	"ValidatingWebhookConfiguration", "APIService"}
+	"ValidatingWebhookConfiguration", "APIService", "PersistentVolume"}
 
 func scope(kind schema.GroupVersionKind) bool {
 	for _, name := range clusterScoped {

@@ -239,13 +239,18 @@ func (r *reading) look(ctx context.Context, key Key, live *unstructured.Unstruct
 	if change != nil {
 		observation.Patch = patchText(key, r.inEffect(ctx, key, live, change))
 	}
+	awaitsVolume, volumeErr := r.checkReservation(ctx, live, &observation)
+	if volumeErr != nil {
+		r.found[key] = r.unreadable(key, volumeErr)
+		return
+	}
 	if err := r.checkPods(ctx, key, live, &observation); err != nil {
 		r.found[key] = r.unreadable(key, err)
 		return
 	}
 	r.found[key] = finding{
 		Observation: observation, version: live.GetResourceVersion(), generation: live.GetGeneration(),
-		unwatched: live.GetLabels()[HashLabel] == "", err: err,
+		unwatched: live.GetLabels()[HashLabel] == "" || awaitsVolume, err: err,
 	}
 }
 

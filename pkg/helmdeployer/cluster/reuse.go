@@ -40,7 +40,7 @@ func retainedVolumeError(info *resource.Info, rejection error) error {
 }
 
 // CheckReservedVolumes refuses a new claim that could never bind, because its PersistentVolume is reserved for a claim that was
-// dropped. Without a Pod, such a claim would count as ready.
+// dropped. Applying it would end the retention of a declared volume, which could then not be pruned.
 func (c *Client) CheckReservedVolumes(objects []*unstructured.Unstructured) error {
 	for _, object := range objects {
 		volumeName, _, _ := unstructured.NestedString(object.Object, "spec", "volumeName")
