@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -135,6 +136,40 @@ func TestRetainedNamespaceStaysForAKeptObject(t *testing.T) {
 	w.breaks(nil)
 	w.putKeptSecret("shop")
 	assertExpiry(t, d, guards, retained.volumes["shop"], VolumeAdopted, "Secret shop/kept")
+}
+
+func TestRetainedNamespaceDoesNotExpireWithWhatOthersCreated(t *testing.T) {
+	since := time.Now().Add(time.Hour)
+	later := metav1.NewTime(since.Add(time.Minute))
+	by := func(manager string) []metav1.ManagedFieldsEntry {
+		return []metav1.ManagedFieldsEntry{{Manager: manager, Operation: metav1.ManagedFieldsOperationUpdate, APIVersion: "v1"}}
+	}
+	for name, test := range map[string]struct {
+		object metav1.ObjectMeta
+		want   VolumeState
+	}{
+		"with kubectl before":      {metav1.ObjectMeta{ManagedFields: by("kubectl-create")}, VolumeAdopted},
+		"with any tool afterwards": {metav1.ObjectMeta{ManagedFields: by("Terraform"), CreationTimestamp: later}, VolumeAdopted},
+		"by a controller before":   {metav1.ObjectMeta{ManagedFields: by("kube-controller-manager")}, VolumeGone},
+		"for an owner afterwards":  {metav1.ObjectMeta{CreationTimestamp: later, OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Service", Name: "web"}}}, VolumeGone},
+		"by a post-delete hook":    {metav1.ObjectMeta{CreationTimestamp: later, Annotations: map[string]string{"helm.sh/hook": "post-delete"}}, VolumeGone},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			d := w.deployer()
+			guards, retained := retaining()
+			mustDeployWith(t, d, guards, raw("app", shopNamespace))
+			w.put(&corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "data-db-0"}})
+			require.NoError(t, d.Uninstall(t.Context(), guards, "app"))
+			test.object.Namespace, test.object.Name = "shop", "theirs"
+			w.put(&corev1.Secret{ObjectMeta: test.object})
+
+			guards.RetainedSince = since
+			assertExpiry(t, d, guards, retained.volumes["shop"], test.want, "")
+
+			assert.Equal(t, test.want == VolumeAdopted, w.has("Namespace", "", "shop"))
+		})
+	}
 }
 
 func TestProtectedObjectsOutliveTheirOwner(t *testing.T) {

@@ -3,6 +3,7 @@ package helmdeployer
 import (
 	"context"
 	"errors"
+	"time"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 )
@@ -16,6 +17,9 @@ type Safeguards struct {
 	DeleteVolumes bool
 	// RetainConfig is RetainVolumes for the dropped ConfigMaps and Secrets that a Pod still refers to. Without it, they are deleted.
 	RetainConfig func(context.Context, []Volume) error
+	// RetainedSince, if set, keeps DeleteVolume from deleting a Namespace with an object that was created after that time, or
+	// written with kubectl.
+	RetainedSince time.Time
 
 	// PendingBundles lists the bundles to which an object is handed over, instead of being deleted, if they declare it. It is
 	// called only when there is something to delete or to take over.

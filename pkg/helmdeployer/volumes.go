@@ -35,6 +35,7 @@ func (d *Deployer) DeleteVolume(ctx context.Context, safeguards Safeguards, volu
 	client := d.newClient(ctx, safeguards, identity, Owner{})
 	// The claims that it owns are retained in turn, for the same bundle.
 	client.Retention = safeguards.volumeRetention(ctx, Owner{BundleID: volume.BundleID, ServiceAccount: volume.ServiceAccount})
+	client.RetainedSince = safeguards.RetainedSince
 	return client.ExpireVolume(volume, false)
 }
 

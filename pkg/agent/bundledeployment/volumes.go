@@ -35,7 +35,17 @@ func (r *Reconciler) SetDataRetention(retention time.Duration) {
 type volumeExpirer struct {
 	*shared
 	safeguards *safeguardBuilder
+	// spared are the volumes whose retention has recently ended without a deletion.
+	spared []sparedVolume
 }
+
+type sparedVolume struct {
+	entry fleet.RetainedVolume
+	since time.Time
+}
+
+// sparedMemory outlasts a prune command.
+const sparedMemory = time.Hour
 
 // expireVolumes deletes the retained volumes that are due or requested, and lists the others. It returns when to run again.
 func (e *volumeExpirer) expireVolumes(ctx context.Context) time.Duration {
@@ -49,17 +59,24 @@ func (e *volumeExpirer) expireVolumes(ctx context.Context) time.Duration {
 		id := removal.VolumeID(volume)
 		deadline, overdue, isKnown := e.deadlineOf(volume, ptr.Deref(retention, handoff.DefaultRetention), hubNow)
 		hasExpired := retention != nil && isKnown && overdue >= 0
-		due := removal.IsRequested(request, id) || volume.IsConfig() || hasExpired
-		resolved, err := e.expireVolume(ctx, volume, due)
-		if resolved {
+		isRequested := removal.IsRequested(request, id)
+		due := isRequested || volume.IsConfig() || hasExpired
+		state, err := e.expireVolume(ctx, volume, due, isRequested)
+		entry := fleet.RetainedVolume{
+			ID: id, Kind: volume.Kind, Namespace: volume.Namespace, Name: volume.Name,
+			Bundle: safetext.Printable(volume.BundleID, maxBundleName), Deadline: metav1.Unix(deadline.Unix(), 0),
+		}
+		e.spared = slices.DeleteFunc(e.spared, func(s sparedVolume) bool { // it is retained again
+			return s.entry.Kind == entry.Kind && s.entry.Namespace == entry.Namespace && s.entry.Name == entry.Name
+		})
+		if state == helmdeployer.VolumeAdopted && !volume.IsConfig() {
+			e.spare(entry, err, due)
+		}
+		if state == helmdeployer.VolumeGone || state == helmdeployer.VolumeAdopted {
 			if err := e.records.Release(ctx, volume); err != nil {
 				logrus.Warn(err) // the next process finds the volume resolved too
 			}
 			continue
-		}
-		entry := fleet.RetainedVolume{
-			ID: id, Kind: volume.Kind, Namespace: volume.Namespace, Name: volume.Name,
-			Bundle: safetext.Printable(volume.BundleID, maxBundleName), Deadline: metav1.Unix(deadline.Unix(), 0),
 		}
 		if due {
 			entry.Error = removal.ShortenError(err.Error())
@@ -79,7 +96,7 @@ func (e *volumeExpirer) expireVolumes(ctx context.Context) time.Duration {
 		}
 	}
 	slices.SortStableFunc(listed, func(a, b fleet.RetainedVolume) int { return a.Deadline.Compare(b.Deadline.Time) })
-	listed = slices.Concat(listed, stranded, config) // last, because the status has room for only some and these lose no data
+	listed = slices.Concat(e.refusedRequests(), listed, stranded, config) // the status has room for only some, and the last lose no data
 	e.leftovers.mu.Lock()
 	changed := !slices.Equal(e.leftovers.volumes, listed)
 	e.leftovers.volumes = listed
@@ -88,6 +105,26 @@ func (e *volumeExpirer) expireVolumes(ctx context.Context) time.Duration {
 		e.LeftoversChanged()
 	}
 	return next
+}
+
+func (e *volumeExpirer) spare(entry fleet.RetainedVolume, reason error, wasDue bool) {
+	if wasDue {
+		logrus.WithField("bundleDeployment", entry.Bundle).Warnf("%s %s stays, and is no longer retained: %v", entry.Kind, path.Join(entry.Namespace, entry.Name), reason)
+	}
+	entry.Deadline = metav1.Time{}
+	entry.Error = removal.ShortenError("it stays, and is no longer retained: " + reason.Error())
+	e.spared = append(e.spared, sparedVolume{entry: entry, since: e.Clock.Now()})
+}
+
+// refusedRequests returns the spared volumes that a prune request names. The CLI treats an unlisted volume as deleted.
+func (e *volumeExpirer) refusedRequests() (refused []fleet.RetainedVolume) {
+	e.spared = slices.DeleteFunc(e.spared, func(s sparedVolume) bool { return e.Clock.Since(s.since) > sparedMemory })
+	for _, s := range e.spared {
+		if removal.IsRequested(e.leftovers.currentRequest(), s.entry.ID) {
+			refused = append(refused, s.entry)
+		}
+	}
+	return refused
 }
 
 // startRetentions returns the retained volumes and the hub's time, which is zero if it is unknown or not needed. A site's clock
@@ -132,20 +169,24 @@ func (e *volumeExpirer) deadlineOf(volume record.Volume, retention time.Duration
 	return deadline, hubNow.Sub(deadline), true
 }
 
-// expireVolume reports whether a volume is gone or was adopted. If it is due and remains, the error is the reason.
-func (e *volumeExpirer) expireVolume(ctx context.Context, volume record.Volume, due bool) (resolved bool, err error) {
+// expireVolume returns the state of a volume, or none if that is unknown. If it was adopted, or is due and remains, the error is
+// the reason.
+func (e *volumeExpirer) expireVolume(ctx context.Context, volume record.Volume, due, isRequested bool) (helmdeployer.VolumeState, error) {
 	ctx, cancel := context.WithTimeout(ctx, e.Pace.Stuck)
 	defer cancel()
 	session := e.session()
 	state, reason, err := e.Releases.CheckVolume(ctx, e.safeguards.forCheck(ctx, operation{session: session}), volume.Volume)
 	if err == nil && due && state == helmdeployer.VolumeUnused {
 		if err := confirmCache(ctx, session); err != nil {
-			return false, err
+			return "", err
 		}
 		if !slices.Contains(e.records.Volumes(), volume) {
-			return false, errors.New("a bundle adopted and dropped it again")
+			return "", errors.New("a bundle adopted and dropped it again")
 		}
 		err = e.safeguards.run(ctx, operation{session: session}, func(ctx context.Context, s helmdeployer.Safeguards) (err error) {
+			if !isRequested {
+				s.RetainedSince = volume.RetainedAt
+			}
 			state, reason, err = e.Releases.DeleteVolume(ctx, s, volume.Volume)
 			return err
 		})
@@ -154,9 +195,9 @@ func (e *volumeExpirer) expireVolume(ctx context.Context, volume record.Volume, 
 		}
 	}
 	if err != nil {
-		return false, err
+		return "", err
 	}
-	return state == helmdeployer.VolumeGone || state == helmdeployer.VolumeAdopted, errors.New(reason)
+	return state, errors.New(reason)
 }
 
 // confirmCache returns nil if the hub is reachable and has no version that the cache lacks, which might declare a volume.

@@ -82,6 +82,54 @@ func TestAStrandedClaimIsListedAndNeverExpires(t *testing.T) {
 	})
 }
 
+// retainNamespace drops the Namespace shop while it has a claim, and then creates a Secret in it as a user would.
+func (r *rig) retainNamespace(annotations map[string]string) fleet.RetainedVolume {
+	r.deploy("app", "v1", "settings", "{apiVersion: v1, kind: Namespace, metadata: {name: shop}}")
+	r.cluster.Put(&corev1.PersistentVolumeClaim{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: claimKind}, ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "data"}})
+	r.deploy("app", "v2", "settings")
+	volume := r.listsVolume("")
+	r.cluster.Put(&corev1.Secret{
+		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"},
+		ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "theirs", Annotations: annotations, CreationTimestamp: metav1.NewTime(time.Now().Add(time.Minute))},
+	})
+	return volume
+}
+
+func TestANamespaceThatOthersUseIsDeletedOnlyOnRequest(t *testing.T) {
+	for _, isRequested := range []bool{false, true} {
+		bubbletest.Run(t, func(t *testing.T) {
+			r := newRig(t, time.Hour).boot().online()
+			if volume := r.retainNamespace(nil); isRequested {
+				r.prune(volume.ID)
+			} else {
+				r.SetDataRetention(time.Millisecond)
+			}
+			r.listsNothing()
+			assert.Equal(t, isRequested, r.cluster.Object("Namespace", "", "shop") == nil)
+		})
+	}
+}
+
+func TestARequestedVolumeThatStaysIsListedWithTheReason(t *testing.T) {
+	for _, endsBeforeRequest := range []bool{false, true} {
+		bubbletest.Run(t, func(t *testing.T) {
+			r := newRig(t, time.Hour).boot().online()
+			volume := r.retainNamespace(map[string]string{"helm.sh/resource-policy": "keep"})
+			if endsBeforeRequest {
+				r.SetDataRetention(2 * time.Hour) // causes a check
+				r.listsNothing()
+			}
+
+			r.prune(volume.ID)
+			assert.Equal(t, volume.ID, r.listsVolume("no longer retained: it holds Secret shop/theirs, whose resource policy is keep").ID)
+
+			r.prune("")
+			r.listsNothing()
+			assert.NotNil(t, r.cluster.Object("Namespace", "", "shop"))
+		})
+	}
+}
+
 func TestNoRetentionDeletesImmediately(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		r := newRig(t, 0).boot().online()

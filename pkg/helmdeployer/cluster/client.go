@@ -58,6 +58,8 @@ type Client struct {
 	Retention func([]Volume) error
 	// ConfigRetention is Retention for the dropped ConfigMaps and Secrets that a Pod still refers to.
 	ConfigRetention func([]Volume) error
+	// RetainedSince, if set, makes an expiry spare a Namespace that others use.
+	RetainedSince time.Time
 	// Declares, if set, reports whether the manifests of a release contain an object.
 	Declares func(Release, ObjectID) (bool, error)
 	// IsLeaving, if set, reports whether a release is about to be uninstalled, so that its objects protect nothing.

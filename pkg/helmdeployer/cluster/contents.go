@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -119,6 +120,31 @@ func (c *Client) findProtectedIn(s *step) (string, error) {
 	return "", cmp.Or(doubt, cmp.Or(errs...))
 }
 
+// observeForeignObjects protects what others have put into a retained Namespace. They may not know that it will expire.
+// Its retention then ends, so that a later moment without such an object does not delete it.
+func (c *Client) observeForeignObjects(s *step) error {
+	if c.RetainedSince.IsZero() {
+		return nil
+	}
+	kinds, doubt := c.deletableKinds()
+	kinds = slices.DeleteFunc(kinds, func(kind *meta.RESTMapping) bool { return !isNamespaced(kind) })
+	objects, errs := c.listKinds(kinds, s.info.Name, c.isForeign)
+	if len(objects) == 0 {
+		return cmp.Or(doubt, cmp.Or(errs...))
+	}
+	s.facts.protectedContent = objects[0].String() + ", which was created after the Namespace was retained, or written with kubectl"
+	return nil
+}
+
+// isForeign is false for what controllers created for the bundle, such as a StatefulSet's claims, or nothing would ever expire.
+func (c *Client) isForeign(o liveObject) bool {
+	if len(o.OwnerReferences) > 0 || hasHookAnnotation(o) {
+		return false
+	}
+	isKubectl := func(entry metav1.ManagedFieldsEntry) bool { return strings.HasPrefix(entry.Manager, "kubectl") }
+	return o.CreationTimestamp.After(c.RetainedSince) || slices.ContainsFunc(o.ManagedFields, isKubectl)
+}
+
 // deletableKinds runs its own discovery, because the cache may lack a new kind. It also returns the other kinds if an API group fails.
 func (c *Client) deletableKinds() (kinds []*meta.RESTMapping, _ error) {
 	lists, err := c.agent().Kube.Discovery().ServerPreferredResources()
@@ -167,9 +193,9 @@ func (c *Client) listKind(kind *meta.RESTMapping, namespace string, selected fun
 			return nil, nil
 		}
 		for _, item := range page.Items {
-			item.ManagedFields = nil
 			o := liveObject{&resource.Info{Mapping: kind, Namespace: item.Namespace, Name: item.Name}, &item.ObjectMeta}
 			if item.DeletionTimestamp == nil && selected(o) {
+				o.ManagedFields = nil
 				found = append(found, o)
 			}
 		}

@@ -23,7 +23,7 @@ type VolumeState string
 const (
 	// VolumeGone means that it was deleted, or replaced by another object with its name.
 	VolumeGone VolumeState = "Gone"
-	// VolumeAdopted means that it has an owner again, and is no longer retained.
+	// VolumeAdopted means that it has an owner again or must stay, and is no longer retained.
 	VolumeAdopted VolumeState = "Adopted"
 	// VolumeInUse means that it must not be deleted yet.
 	VolumeInUse  VolumeState = "InUse"
@@ -182,7 +182,7 @@ func (c *Client) checkNamespace(live metav1.Object) (verdict, error) {
 		info:  coreInfo(namespaceKind.Kind, "", live.GetName()),
 		facts: objectFacts{cause: causeExpiry, exists: true, namespaceFacts: c.namespaceFactsOf(live)},
 	}
-	switch err := c.decide(s, c.observeOccupants, c.observeReleases, c.observeNeededClaims, c.observeContents); {
+	switch err := c.decide(s, c.observeOccupants, c.observeReleases, c.observeNeededClaims, c.observeContents, c.observeForeignObjects); {
 	case err != nil, s.action == actionDelete:
 		return verdict{}, err
 	case s.action == actionKeep:
