@@ -93,3 +93,54 @@ func TestPruneGivesUpOnAVolume(t *testing.T) {
 		assert.Empty(t, h.edge().Spec.PruneReleases)
 	})
 }
+
+// dropsAgain gives each retained volume a new ID.
+func (h *testHub) dropsAgain(bundle string) {
+	c := h.edge()
+	for i := range c.Status.Agent.Leftovers.Volumes {
+		volume := &c.Status.Agent.Leftovers.Volumes[i]
+		volume.ID, volume.Bundle = volume.ID+"-again", bundle
+	}
+	h.put("Cluster", c)
+	synctest.Sleep(10 * time.Second)
+}
+
+func TestPruneFollowsAVolumeThatItsBundleDropsAgain(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		h := hubWithVolumes(t, "shop", "other")
+		command := startCommand(t, "cluster prune edge --volume shop/data --yes")
+		command.await("next heartbeat")
+
+		h.dropsAgain("")
+		assert.Equal(t, []string{"shop-again"}, h.edge().Spec.PruneReleases)
+
+		h.retains("", "other")
+		command.await("Done")
+		assert.Empty(t, h.edge().Spec.PruneReleases)
+	})
+}
+
+func TestPruneFollowsNoOtherVolumeOfTheSameName(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		h := hubWithVolumes(t, "a", "b")
+		startCommand(t, "cluster prune edge --volume a/data --volume b/data --yes").await("next heartbeat")
+		h.retains("", "b")
+		synctest.Sleep(10 * time.Second)
+
+		h.retains("", "a", "b")
+		h.dropsAgain("")
+		assert.Equal(t, []string{"b-again"}, h.edge().Spec.PruneReleases, "a was deleted and recreated")
+
+		h.dropsAgain("another")
+		assert.Equal(t, []string{"b-again"}, h.edge().Spec.PruneReleases, "another bundle has used b")
+	})
+}
+
+func TestRepeatedPruneReportsAVolumeThatStays(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		h, start := hubWithVolumes(t), time.Now()
+		h.retains("it stays, and is no longer retained", "shop")
+		assert.Contains(t, commandOutput(t, 1, "cluster prune edge --volume shop/data --yes"), "volume shop/data: it stays")
+		assert.Less(t, time.Since(start), 90*time.Second)
+	})
+}

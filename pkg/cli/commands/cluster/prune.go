@@ -83,7 +83,7 @@ func pruneCluster(c *cli.Context) error {
 		return err
 	}
 	_, _ = fmt.Fprintln(c.App.ErrWriter, "Waiting for the agent, which receives the request with its next heartbeat.")
-	err = awaitPrune(c, h, cluster, ids)
+	ids, err = awaitPrune(c, h, cluster, ids)
 	// Withdraw the request after an interrupt too, so that it does not run unexpectedly later.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.Context), 15*time.Second)
 	defer cancel()
@@ -118,7 +118,7 @@ func awaitRetained(c *cli.Context, h *hub.Client, cluster *fleet.Cluster, select
 	if err := checkConnected(cluster); err != nil {
 		return nil, err
 	}
-	output.Note(c, "Waiting for the agent to list the volumes as retained.")
+	output.Note(c, "Waiting for the agent to list the volumes as retained. If no uninstall is in progress, this takes a minute.")
 	lastBusy := time.Now()
 	err := h.Poll(c.Context, c.Duration(flags.Timeout), func(ctx context.Context) (bool, error) {
 		now, err := reloadCluster(ctx, h, cluster)
@@ -184,17 +184,31 @@ func isObsolete(listed *fleet.AgentLeftovers, id string) bool {
 		!slices.ContainsFunc(listed.Volumes, func(v fleet.RetainedVolume) bool { return v.ID == id })
 }
 
-// awaitPrune waits until each requested release and volume is no longer listed, or has failed.
-func awaitPrune(c *cli.Context, h *hub.Client, cluster *fleet.Cluster, ids []string) error {
+// awaitPrune waits until each requested release and volume is no longer listed, or has failed. It returns all IDs that were requested.
+func awaitPrune(c *cli.Context, h *hub.Client, cluster *fleet.Cluster, ids []string) ([]string, error) {
 	var problems error
+	volumes := slices.Clone(leftoversOf(cluster).Volumes)
+	wasUnlisted := make([]bool, len(volumes)) // its name may now be another volume's
 	lastPending := time.Now()
 	err := h.Poll(c.Context, c.Duration(flags.Timeout), func(ctx context.Context) (done bool, _ error) {
 		now, err := reloadCluster(ctx, h, cluster)
 		if err != nil || now.Status.Agent.Leftovers == nil { // a restarted agent has not listed its releases yet
 			return false, err
 		}
+		for i, was := range volumes {
+			id := currentID(was, leftoversOf(now).Volumes)
+			wasUnlisted[i] = wasUnlisted[i] || id == ""
+			wasDroppedAgain := id != was.ID && !wasUnlisted[i]
+			if wasDroppedAgain && c.Bool("yes") && slices.Contains(ids, was.ID) { // --yes confirms a name, not a preview
+				ids = append(ids, id)
+				if err := requestPrune(c.Context, h, now, []string{id}, true); err != nil {
+					return false, err
+				}
+				volumes[i].ID = id
+			}
+		}
 		releasesDone, releaseProblems := pruneProgress(leftoversOf(cluster).Releases, leftoversOf(now).Releases, ids)
-		volumesDone, volumeProblems := volumeProgress(leftoversOf(cluster).Volumes, leftoversOf(now).Volumes, ids)
+		volumesDone, volumeProblems := volumeProgress(volumes, leftoversOf(now).Volumes, ids)
 		problems = errors.Join(releaseProblems, volumeProblems)
 		if !volumesDone {
 			lastPending = time.Now()
@@ -205,5 +219,5 @@ func awaitPrune(c *cli.Context, h *hub.Client, cluster *fleet.Cluster, ids []str
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = fmt.Errorf("timed out after %s; an uninstall that has started continues", c.Duration(flags.Timeout))
 	}
-	return errors.Join(err, problems)
+	return ids, errors.Join(err, problems)
 }

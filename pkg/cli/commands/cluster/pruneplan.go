@@ -177,6 +177,8 @@ func (p prunePlan) print(out io.Writer) error {
 			action := "keep (select it with --volume)"
 			if row.isConfig() {
 				action = "delete when no Pod uses it" + row.reason()
+			} else if row.Selected && row.Kind == "Namespace" {
+				action = "delete, with everything in it"
 			} else if row.Selected {
 				action = "delete, with its data"
 			}
@@ -221,10 +223,23 @@ func volumeProgress(before, now []fleet.RetainedVolume, ids []string) (done bool
 		i := slices.IndexFunc(now, func(v fleet.RetainedVolume) bool { return v.Kind == was.Kind && volumeName(v) == volumeName(was) })
 		if i >= 0 && slices.Contains(ids, was.ID) {
 			problem, final := pruneProblem(now[i].ID != was.ID, was.Error, now[i].Error, "not deleted yet")
+			staysForGood := now[i].Error != "" && now[i].Deadline.IsZero()
+			final = final || staysForGood
 			done, problems = done && final, errors.Join(problems, fmt.Errorf("volume %s: %s", volumeName(was), problem))
 		}
 	}
 	return done, problems
+}
+
+// currentID returns the ID under which a volume is listed for the same bundle, or an empty string. A bundle that fails to apply a
+// retained volume changes that ID with each attempt, and with its uninstall.
+func currentID(was fleet.RetainedVolume, now []fleet.RetainedVolume) string {
+	for _, v := range now {
+		if v.Kind == was.Kind && volumeName(v) == volumeName(was) && v.Bundle == was.Bundle {
+			return v.ID
+		}
+	}
+	return ""
 }
 
 // pruneProblem describes a leftover that is still listed. An unchanged error may be from an earlier attempt, so it is not final.
