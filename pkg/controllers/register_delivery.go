@@ -103,7 +103,7 @@ func registerNotifier(ctx context.Context, d *dependencies) (worker, error) {
 func registerCommitStatus(ctx context.Context, d *dependencies) (worker, error) {
 	return commitstatus.Register(ctx, commitstatus.Deps{
 		GitRepos: d.Fleet.GitRepo(), Bundles: d.Fleet.Bundle(), Secrets: d.Core.Secret().Cache(),
-		ConfigMaps: d.Core.ConfigMap(), SystemNamespace: d.Names.System,
+		ConfigMaps: d.Core.ConfigMap(), Leases: d.Coordination.Lease(), SystemNamespace: d.Names.System,
 		Lookup: problemLookup(d.Fleet), Rules: policyLookup(d.Fleet), Events: d.events, Clock: d.Clock, HubUID: d.hubUID,
 	}), nil
 }

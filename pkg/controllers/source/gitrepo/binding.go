@@ -62,6 +62,20 @@ func inheritsOrigin(repo *fleet.GitRepo, origin string) bool {
 	return len(status.History) > 0 && (git.Remote{URL: status.History[0].Repo}).Origin() == origin
 }
 
+// inheritStatusOrigin records a server that has accepted commit statuses with the default Secret. If the repository is public, its
+// download does not show that the Secret is needed.
+func inheritStatusOrigin(repo *fleet.GitRepo, remote git.Remote) error {
+	origin, spec, posted := remote.Origin(), repo.Spec.CommitStatus, repo.Status.CommitStatus
+	if remote.Binding == nil || spec == nil || spec.SecretRef != nil || posted == nil || posted.Posts == 0 {
+		return nil
+	}
+	isOriginOfAPI := spec.Address == "" && strings.HasPrefix(origin, "https:")
+	if !isOriginOfAPI || !inheritsOrigin(repo, origin) {
+		return nil
+	}
+	return remote.Binding.Add(origin)
+}
+
 // editedPrefix replaces the prefix of status.syncedInputs if the spec changes before the comparison has ended. spec.repo may then
 // name another server than the one that was synced.
 const editedPrefix = "edited:"

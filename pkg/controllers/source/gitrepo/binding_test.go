@@ -82,6 +82,33 @@ func TestOriginIsOnlyInheritedFromAnEarlierSync(t *testing.T) {
 	}
 }
 
+func TestCommitStatusesOfAPublicRepositoryKeepTheirOrigin(t *testing.T) {
+	for name, test := range map[string]struct {
+		change func(*fleet.GitRepo)
+		want   bool
+	}{
+		"posted by an earlier release": {func(*fleet.GitRepo) {}, true},
+		"never accepted":               {func(r *fleet.GitRepo) { r.Status.CommitStatus.Posts = 0 }, false},
+		"with its own Secret":          {func(r *fleet.GitRepo) { r.Spec.CommitStatus.SecretRef = &fleet.SecretReference{Name: "api"} }, false},
+		"posted to another address":    {func(r *fleet.GitRepo) { r.Spec.CommitStatus.Address = "https://git.example:8443" }, false},
+		"turned off":                   {func(r *fleet.GitRepo) { r.Spec.CommitStatus = nil }, false},
+		"edited since":                 {func(r *fleet.GitRepo) { r.Generation++ }, false},
+		"synced by this release":       {func(r *fleet.GitRepo) { r.Status.SyncedInputs = comparedPrefix }, false},
+	} {
+		repo := syncedRepo()
+		repo.Spec.CommitStatus, repo.Status.CommitStatus = &fleet.CommitStatusSpec{}, &fleet.PostedCommitStatus{Posts: 1}
+		test.change(repo)
+		repos := controllertest.New[*fleet.GitRepo, *fleet.GitRepoList]("fleet.cattle.io", "gitrepos")
+		repos.Add(repo.DeepCopy())
+		configMaps := controllertest.New[*corev1.ConfigMap, *corev1.ConfigMapList]("", "configmaps")
+		h := &handler{Deps: Deps{GitRepos: repos, ConfigMaps: configMaps, SystemNamespace: "system"}}
+		b := h.bindingOf("ws", "gitcredential")
+		require.NoError(t, b.Add(otherOrigin), name)
+		require.NoError(t, inheritStatusOrigin(repo, git.Remote{URL: repo.Spec.Repo, Binding: b}), name)
+		assert.Equal(t, test.want, b.Has(gitOrigin), name)
+	}
+}
+
 func TestFailureToRecordAnOriginHoldsNoBundle(t *testing.T) {
 	server, err := gittest.NewServer(t.TempDir())
 	require.NoError(t, err)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -27,6 +28,7 @@ import (
 	"github.com/rancher/fleet/pkg/bundle/policy"
 	"github.com/rancher/fleet/pkg/common/conditions"
 	"github.com/rancher/fleet/pkg/controllers/controllertest"
+	"github.com/rancher/fleet/pkg/rollout/restorepause"
 	"github.com/rancher/fleet/pkg/source/git"
 	"github.com/rancher/fleet/pkg/source/origins"
 	"github.com/rancher/fleet/pkg/status/problem"
@@ -314,12 +316,59 @@ func TestRejectedTokenIsShownUntilAGitHubAppReplacesIt(t *testing.T) {
 	assert.Empty(t, f.repos.Live("ns", "app").Status.CommitStatus.Error)
 }
 
-func TestDefaultSecretReachesOnlyItsOrigins(t *testing.T) {
-	f := newFixture(t, github)
-	f.secrets.Add(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "gitcredential"}, Data: map[string][]byte{"password": []byte("T")}})
+func (f *fixture) useDefaultSecret(password string) *fleet.GitRepo {
+	f.secrets.Add(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "gitcredential"}, Data: map[string][]byte{"password": []byte(password)}})
 	repo := f.repos.Live("ns", "app")
 	repo.Spec.CommitStatus.SecretRef = nil
 	f.repos.Add(repo)
+	return repo
+}
+
+func TestFirstServerThatAcceptsADefaultSecretBecomesItsOrigin(t *testing.T) {
+	f := newFixture(t, github)
+	leases := controllertest.New[*coordinationv1.Lease, *coordinationv1.LeaseList]("coordination.k8s.io", "leases")
+	f.Leases = leases
+	origin, known := git.Remote{URL: f.useDefaultSecret("T").Spec.Repo}.Origin(), f.originsOf("ns", "gitcredential")
+	f.deploy("c1", "r")
+	assert.Empty(t, f.pass(10), "a restore may still bring back the origins")
+
+	leases.Add(restorepause.NewLease("system"))
+	f.useDefaultSecret("wrong")
+	f.pass(10)
+	assert.Contains(t, f.repos.Live("ns", "app").Status.CommitStatus.Error, "that the token may write")
+	assert.False(t, known.Has(origin))
+
+	f.useDefaultSecret("T")
+	assert.Len(t, f.pass(10), 1)
+	assert.True(t, known.Has(origin))
+	assert.Error(t, known.CheckLive("https://other.example:443"))
+}
+
+func TestAnAcceptedTokenOpensNoPasswordToItsServer(t *testing.T) {
+	f := newFixture(t, github)
+	origin := git.Remote{URL: f.useDefaultSecret("").Spec.Repo}.Origin()
+	f.secrets.Add(&corev1.Secret{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "gitcredential"}, Data: map[string][]byte{"token": []byte("T"), "password": []byte("P")},
+	})
+	f.deploy("c1", "r")
+	assert.Len(t, f.pass(10), 1)
+	assert.False(t, f.originsOf("ns", "gitcredential").Has(origin))
+}
+
+func TestNamedSecretReachesAServerThatIsNoOrigin(t *testing.T) {
+	f := newFixture(t, github)
+	repo := f.useDefaultSecret("T")
+	require.NoError(t, f.originsOf("ns", "gitcredential").Add("https://git.example:443", false))
+	repo = repo.DeepCopy()
+	repo.Spec.CommitStatus.SecretRef = &fleet.SecretReference{Name: "gitcredential"}
+	f.repos.Add(repo)
+	f.deploy("c1", "r")
+	assert.Len(t, f.pass(10), 1)
+}
+
+func TestDefaultSecretReachesOnlyItsOrigins(t *testing.T) {
+	f := newFixture(t, github)
+	repo := f.useDefaultSecret("T")
 	record := origins.Record{ConfigMaps: f.ConfigMaps, SystemNamespace: "system", Workspace: "ns", Secret: "gitcredential"}
 	require.NoError(t, record.Add("https://git.example:443", false))
 	f.deploy("c1", "r")

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	coordination "github.com/rancher/wrangler/v3/pkg/generated/controllers/coordination.k8s.io/v1"
 	corecontrollers "github.com/rancher/wrangler/v3/pkg/generated/controllers/core/v1"
 	"github.com/sirupsen/logrus"
 	corev1 "k8s.io/api/core/v1"
@@ -48,8 +49,9 @@ type Deps struct {
 	GitRepos fleetv1.GitRepoController
 	Bundles  fleetv1.BundleController
 	Secrets  corecontrollers.SecretCache
-	// ConfigMaps are those of SystemNamespace.
+	// ConfigMaps and Leases are those of SystemNamespace.
 	ConfigMaps      corecontrollers.ConfigMapController
+	Leases          coordination.LeaseClient
 	SystemNamespace string
 	Lookup          problem.Lookup
 	Rules           func(namespace string) (policy.Rules, error)
@@ -178,7 +180,7 @@ func (h *handler) sync(ctx context.Context, s *state, repo *fleet.GitRepo) (time
 			return pace, cmp.Or(err, s.err)
 		}
 	}
-	if s.err = h.post(ctx, s, name); s.err != nil {
+	if s.err = h.postToOrigin(ctx, s, repo.Namespace, name); s.err != nil {
 		s.failures++
 		s.retryAt = h.Clock.Now().Add(max(retryBackoff.Delay(s.failures), httptransport.RetryAfter(s.err)))
 		return pace, s.err
@@ -197,10 +199,7 @@ func (h *handler) configure(s *state, repo *fleet.GitRepo) error {
 		return secret
 	}, kube.RancherCA(h.Secrets))
 	if err == nil && to.defaultSecret != "" {
-		record := origins.Record{
-			ConfigMaps: h.ConfigMaps, SystemNamespace: h.SystemNamespace, Workspace: repo.Namespace, Secret: to.defaultSecret, Field: "spec.commitStatus.secretRef",
-		}
-		err = record.CheckCached(to.origin)
+		err = h.originsOf(repo.Namespace, to.defaultSecret).CheckCached(to.origin)
 	}
 	if err != nil || reflect.DeepEqual(to, s.host) {
 		return err
@@ -227,6 +226,31 @@ func (h *handler) liveBundles(repo *fleet.GitRepo, selector labels.Selector) (bu
 		bundles = append(bundles, &list.Items[i])
 	}
 	return bundles, nil
+}
+
+func (h *handler) originsOf(workspace, secret string) origins.Record {
+	return origins.Record{
+		ConfigMaps: h.ConfigMaps, Leases: h.Leases, SystemNamespace: h.SystemNamespace, Workspace: workspace, Secret: secret, Field: "spec.commitStatus.secretRef",
+	}
+}
+
+// postToOrigin makes the first server that accepts a default Secret its origin, as a sync does. No sync of a public repository would.
+func (h *handler) postToOrigin(ctx context.Context, s *state, workspace, name string) error {
+	known := h.originsOf(workspace, s.host.defaultSecret)
+	if s.host.defaultSecret == "" || s.host.hasOtherCredentials || known.Has(s.host.origin) {
+		return h.post(ctx, s, name)
+	}
+	if err := known.CheckLive(s.host.origin); err != nil {
+		return err
+	}
+	if err := h.post(ctx, s, name); err != nil {
+		return err
+	}
+	// Another attempt would repeat the status. The next post records the origin instead.
+	if err := known.Add(s.host.origin, false); err != nil {
+		logrus.Warnf("Failed to record the server of a commit status in workspace %s: %v", workspace, err)
+	}
+	return nil
 }
 
 // post also closes a pending status that will get no result. It tries that only once the new status is accepted, and ignores

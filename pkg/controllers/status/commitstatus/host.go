@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -46,6 +47,8 @@ type host struct {
 	remote git.Remote
 	// defaultSecret is set if the credentials are from a Secret that the GitRepo does not name. origin is the one that they must be for.
 	defaultSecret, origin string
+	// hasOtherCredentials is set if that Secret has a token for the API and also a password for Git, which may be for another server.
+	hasOtherCredentials bool
 }
 
 // resolve applies the defaults and the Policies to spec.commitStatus. secret returns nil for one that does not exist.
@@ -84,10 +87,18 @@ func resolve(original fleet.GitRepoSpec, rules policy.Rules, secret func(name st
 	if len(spec.CABundle) == 0 {
 		h.remote.CABundle = defaultCA
 	}
-	if name := cmp.Or(spec.ClientSecretName, names.DefaultGitSecret); original.ClientSecretName == "" && spec.CommitStatus.SecretRef == nil && secret(name) != nil {
-		h.defaultSecret, h.origin = name, originOf(api, repo)
+	if original.ClientSecretName == "" && spec.CommitStatus.SecretRef == nil {
+		name := cmp.Or(spec.ClientSecretName, names.DefaultGitSecret)
+		hasToken, hasPassword := hasAnyKey(secret(name), "token"), hasAnyKey(secret(name), "github_app_id", corev1.BasicAuthUsernameKey, corev1.BasicAuthPasswordKey)
+		if hasToken || hasPassword {
+			h.defaultSecret, h.origin, h.hasOtherCredentials = name, originOf(api, repo), hasToken && hasPassword
+		}
 	}
 	return h, h.setCredentials(spec, repo.User, rules, secret)
+}
+
+func hasAnyKey(secret *corev1.Secret, keys ...string) bool {
+	return secret != nil && slices.ContainsFunc(keys, func(key string) bool { return len(secret.Data[key]) > 0 })
 }
 
 // webURL returns the HTTP address of a repository, without the suffix .git.

@@ -99,6 +99,14 @@ func TestGitHubRateLimits(t *testing.T) {
 	}
 }
 
+func TestDefaultSecretWithOnlyAnSSHKeyGetsNoOrigin(t *testing.T) {
+	secret := &corev1.Secret{Data: map[string][]byte{corev1.SSHAuthPrivateKey: []byte("K")}}
+	spec := fleet.GitRepoSpec{Repo: "https://user:P@git.example/o/r", CommitStatus: &fleet.CommitStatusSpec{Provider: github}}
+	h, err := resolve(spec, policy.Rules{}, func(string) *corev1.Secret { return secret }, nil)
+	require.NoError(t, err)
+	require.Empty(t, h.defaultSecret)
+}
+
 func TestDefaultSecretIsCheckedAgainstTheOriginOfTheAPI(t *testing.T) {
 	secret := &corev1.Secret{Data: map[string][]byte{"password": []byte("P")}}
 	for _, test := range []struct{ repo, address, want string }{
