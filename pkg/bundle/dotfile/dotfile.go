@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -29,6 +30,8 @@ var (
 	wholeUse = lazyregexp.New(`\b(?:range|index)\b[^}(]*\.Files[\s})-]|\.Files\.As(?:Config|Secrets)\b`)
 	// aboutChart matches the documents in a chart's top folder that describe it.
 	aboutChart = lazyregexp.New(`(?i)^(README|CHANGELOG|CONTRIBUTING|OWNERS)([^/]*\.md|\.txt)?$`)
+	// suppliesNames matches the templates and values files, from which a chart can compute a name.
+	suppliesNames = lazyregexp.New(`(^|/)(templates/.*\.(ya?ml|tpl)|values[^/]*\.ya?ml)$`)
 	// toolFile matches the files and folders of version control, CI, editors and linters.
 	toolFile = lazyregexp.New(`(^|/)\.(git[^/]*|[^/]*ignore|keep|editorconfig|DS_Store|idea|vscode|circleci|travis\.yml|sops\.yaml|` +
 		`pre-commit-config\.yaml|yamllint[^/]*|markdownlint[^/]*|[^/]*\.swp)(/|$)`)
@@ -50,6 +53,8 @@ type References struct {
 	// names are the literal names of hidden files, and visibleNames those of the others.
 	names, visibleNames []string
 	globs               []pattern
+	// texts are the chart's templates and values.
+	texts [][]byte
 }
 
 type pattern struct {
@@ -83,6 +88,9 @@ func readBy(files map[string][]byte, dir string, spec *fleet.BundleSpec, include
 	r := &References{}
 	for _, name := range texts {
 		r.scan(files[name])
+		if suppliesNames.MatchString(name) {
+			r.texts = append(r.texts, files[name])
+		}
 	}
 	r.scanValues(spec.Helm)
 	for _, target := range spec.Targets {
@@ -98,6 +106,7 @@ func (r *References) scanValues(helm *fleet.HelmOptions) {
 	if helm != nil {
 		encoded, _ := json.Marshal(helm) // it was decoded from JSON
 		r.scan(encoded)
+		r.texts = append(r.texts, bytes.ReplaceAll(encoded, []byte("#"), nil)) // JSON has no comments
 	}
 }
 
@@ -177,16 +186,26 @@ func (r *References) ReadsAny(name string) bool {
 	return named || r.Reads(name)
 }
 
-// DependsOn reports whether the chart may render differently without a file. A computed name is assumed not to be that of its
-// README, nor of a hidden file, which a bundle would not have.
+// DependsOn reports whether the chart may render differently without a file. A computed name is assumed not to be that of a
+// hidden file, which a bundle would not have, nor of a README that no value mentions.
 func (r *References) DependsOn(name string) bool {
 	if IsHidden(name) {
 		return r.Reads(name)
 	}
 	top, _, _ := strings.Cut(name, "/")
 	isInFiles := top != "templates" && top != "charts"
-	mayBeComputed := r.Computed && !aboutChart.MatchString(name)
+	mayBeComputed := r.Computed && (!aboutChart.MatchString(name) || r.mentions(name))
 	return isInFiles && (r.ReadsAny(name) || r.Whole || mayBeComputed)
+}
+
+// mentions reports whether a string in a template or a value starts like the name of a document, or is a glob for its extension.
+func (r *References) mentions(document string) bool {
+	start := aboutChart.FindStringSubmatch(document)[1]
+	if extension := path.Ext(document); extension != "" {
+		start += `|\*+` + regexp.QuoteMeta(extension)
+	}
+	value, err := regexp.Compile(`(?m)^[^#\n]*(?:["'\[]|[:,-] +)(?:` + start + `)`)
+	return err != nil || slices.ContainsFunc(r.texts, value.Match)
 }
 
 // NamesLiterally reports whether the chart reads a file by its name.

@@ -40,6 +40,11 @@ func TestANewlyIgnoredFileFreezesTheBundleOrChangesNothing(t *testing.T) {
 		want             string
 	}{
 		"README":                  {chartReading(".Files.Get .Values.f", files{"README.md": "a"}), ".helmignore", "*.md", ""},
+		"README in a value":       {chartReading(".Files.Get .Values.f", files{"values.yaml": "f: README.md", "README.md": "a"}), ".helmignore", "*.md", "README.md (listed in .helmignore)"},
+		"README in a format":      {chartReading(`.Files.Get (printf "README.%s.md" .Values.f)`, files{"README.de.md": "a"}), ".helmignore", "*.md", "README.de.md (listed in .helmignore)"},
+		"README in a glob":        {chartReading(".Files.Glob .Values.f", files{"values.yaml": "f: '*.md'", "README.md": "a"}), ".helmignore", "*.md", "README.md (listed in .helmignore)"},
+		"README in a comment":     {chartReading(".Files.Get .Values.f", files{"values.yaml": "f: a # see: README.md", "README.md": "a"}), ".helmignore", "*.md", ""},
+		"README in the notes":     {chartReading(".Files.Get .Values.f", files{"templates/NOTES.txt": "See: README.md", "README.md": "a"}), ".helmignore", "*.md", ""},
 		"folder of documents":     {files{"a.yaml": configMap, "notes/a.md": "a"}, ".fleetignore", "notes/", ""},
 		"tests of a chart":        {chartReading(`.Files.Get "a.txt"`, files{"a.txt": "a", "tests/values.yaml": "a: b"}), ".helmignore", "tests/", ""},
 		"empty defaults":          {chartReading("1", files{"values.yaml": "# none"}), ".helmignore", "values*.yaml", ""},
@@ -58,6 +63,13 @@ func TestANewlyIgnoredFileFreezesTheBundleOrChangesNothing(t *testing.T) {
 			assert.Equal(t, test.want == "", keeps(t, repo, stored))
 		})
 	}
+}
+
+func TestAnIgnoredREADMEThatFleetYAMLNamesFreezesTheBundle(t *testing.T) {
+	const spec = `helm: {values: {color: "#fff", file: README.md}}`
+	chart := chartReading(".Files.Get .Values.file", files{"README.md": "a"})
+	repo := with(chart, files{"fleet.yaml": spec, ".helmignore": "*.md"})
+	assert.Equal(t, "README.md (listed in .helmignore)", differences(t, repo, storedAs(t, spec, chart), nil))
 }
 
 func TestOnlyWhatAnEarlierReleaseBuiltDifferentlyIsEquivalent(t *testing.T) {
