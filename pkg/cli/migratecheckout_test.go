@@ -58,6 +58,22 @@ func TestMigrateCheckComparesCheckouts(t *testing.T) {
 	}
 }
 
+func TestMigrateCheckReportsAPathThatDelaysPrunes(t *testing.T) {
+	h, commit, dir := newHubOfEarlierRelease(t), strings.Repeat("a", 40), t.TempDir()
+	inheritedRepo(h, commit, nil)
+	require.NoError(t, os.CopyFS(dir, fstest.MapFS{
+		".git/HEAD": {Data: []byte(commit)}, "app.yaml": {Data: []byte("{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}")},
+	}))
+	for path, isReported := range map[string]bool{"gone": true, "teams/*": false} {
+		repo := stored[fleet.GitRepo](h, "GitRepo", "fleet-default", "app")
+		repo.Spec.Paths = []string{".", path}
+		h.put("GitRepo", repo)
+		code, out, errOut := typed("migrate", "check", dir)
+		assert.Zero(t, code, errOut)
+		assert.Equal(t, isReported, strings.Contains(out, "Warning (PathUnmatched)"), out)
+	}
+}
+
 func TestMigrateCheckReportsWhatOnlyTargetingAndRenderingFind(t *testing.T) {
 	h := newDeliveryHub(t)
 	h.installController(names.DefaultSystemNamespace, names.ControllerDeployment, names.ControllerDeployment, "")

@@ -14,12 +14,14 @@ import (
 
 const maxNamedUnlisted = 5
 
-// keepUnlisted protects the Bundles whose folders still exist, while a path that is no glob matches nothing. That path may be a
-// mistyped one of theirs.
+// MayBeMistypedPath reports whether a diagnostic is about a path that matches nothing, and is no glob.
+func MayBeMistypedPath(d diagnostic.Diagnostic) bool {
+	return d.Kind == diagnostic.UnmatchedPath && !strings.ContainsAny(d.Subject, "*?[")
+}
+
+// keepUnlisted protects the Bundles whose folders still exist, while a path may be a mistyped one of theirs.
 func (r *reader) keepUnlisted(ctx context.Context, result *Result) {
-	i := slices.IndexFunc(result.Diagnostics, func(d diagnostic.Diagnostic) bool {
-		return d.Kind == diagnostic.UnmatchedPath && !strings.ContainsAny(d.Subject, "*?[")
-	})
+	i := slices.IndexFunc(result.Diagnostics, MayBeMistypedPath)
 	missing := r.opts.Deployed.Clone().Delete(result.Kept...)
 	for _, bundle := range result.Bundles {
 		missing.Delete(bundle.Name)

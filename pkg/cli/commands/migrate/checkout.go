@@ -110,9 +110,7 @@ func compareCheckout(ctx context.Context, h *hub.Client, repo *fleet.GitRepo, al
 			report.Add(migrate.Warning, "OtherCommit", object, fmt.Sprintf("%s is not known to be at the synced commit, so differences may "+
 				"come from other commits: check out %.12s", checkout.Name(), repo.Status.Commit))
 		}
-		for _, err := range result.Errors {
-			report.Add(migrate.Blocker, "FleetYAMLRejected", object, "The next sync would fail: "+err.Error())
-		}
+		reportSync(result, object, report)
 		held := stored.Compare(*result, opts)
 		for _, built := range result.Bundles {
 			if held[built.Name] == "" && rebuild.HasLeftOut(built) {
@@ -134,6 +132,19 @@ func compareCheckout(ctx context.Context, h *hub.Client, repo *fleet.GitRepo, al
 		return true
 	}
 	return false
+}
+
+// reportSync adds what fails the next sync of a GitRepo, or delays its prunes.
+func reportSync(result *bundlereader.Result, object string, report *migrate.Report) {
+	for _, err := range result.Errors {
+		report.Add(migrate.Blocker, "FleetYAMLRejected", object, "The next sync would fail: "+err.Error())
+	}
+	for _, d := range result.Diagnostics {
+		if bundlereader.MayBeMistypedPath(d) {
+			report.Add(migrate.Warning, "PathUnmatched", object, fmt.Sprintf("spec.paths: %v: correct or remove it. Until then, "+
+				"the Bundles of other paths that you remove are neither updated nor pruned", d))
+		}
+	}
 }
 
 // readSyncedBundles returns the Bundles of a GitRepo, and the options for rebuilding them. Those have no credentials, because
