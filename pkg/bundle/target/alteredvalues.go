@@ -36,7 +36,7 @@ func (c *compiled) checkAlteredValues(helm *fleet.HelmOptions, results, data map
 	var usage sandbox.Usage // the check must not use up the cluster's limits
 	for _, value := range values {
 		if value.hasGap() {
-			return &fieldError{field: sandbox.Bounded(value.field), err: fmt.Errorf("%w: add the key to the Cluster, or end the expression with `| default \"VALUE\"`", ErrMissingKey)}
+			return &fieldError{field: sandbox.Bounded(value.field), err: fmt.Errorf("%w: add the key to the Cluster, or put `| default \"VALUE\"` directly after the key", ErrMissingKey)}
 		}
 		if _, isText := value.result.(string); isText && len(inputs) == 0 {
 			continue

@@ -11,7 +11,8 @@ import (
 	"github.com/rancher/fleet/pkg/source/criteria"
 )
 
-const noClusterFix = "check its clusterName, clusterGroup and selectors; clusterSelector: {} matches all clusters"
+const noClusterFix = "check its clusterName, clusterGroup and selectors; clusterSelector: {} matches all clusters. " +
+	"If its Cluster has no manifest in this repository, add one"
 
 func criteriaOf(t fleet.BundleTarget) fleet.GitTarget {
 	return fleet.GitTarget{ClusterName: t.ClusterName, ClusterSelector: t.ClusterSelector, ClusterGroup: t.ClusterGroup, ClusterGroupSelector: t.ClusterGroupSelector}

@@ -153,6 +153,8 @@ func whyContentsStay(f objectFacts) string {
 	switch {
 	case f.protectedContent != "":
 		return "it holds " + f.protectedContent
+	case f.uncheckedContent != "" && f.isNamespace:
+		return "the agent cannot check what it holds: " + f.uncheckedContent + "; delete the Namespace manually if you need nothing in it"
 	case f.uncheckedContent != "":
 		return "the agent cannot check what it holds: " + f.uncheckedContent
 	}

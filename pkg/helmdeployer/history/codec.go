@@ -46,8 +46,7 @@ type TooLargeError struct {
 }
 
 func (e *TooLargeError) Error() string {
-	return fmt.Sprintf("the release Secret needs %d bytes (limit %d): split the bundle, or set helm.applyHelmIgnore if the chart's .helmignore lists large files",
-		e.Size, e.Limit)
+	return fmt.Sprintf("the release Secret needs %d bytes (limit %d): split the bundle, or make its hooks and values smaller", e.Size, e.Limit)
 }
 
 // TooManyError says that a release has too many of something for its record.

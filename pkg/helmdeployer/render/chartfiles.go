@@ -125,10 +125,10 @@ func (c guardedChart) whyLeftOut(name string) error {
 			continue
 		}
 		advice := "read .Values instead"
-		if glob := valuesAction.ReplaceAllString(entry, "*"); glob != entry {
-			// This is not a comment, because the */ of a glob would end one.
-			advice += fmt.Sprintf(", or add {{ $_ := $.Files.Glob %.200q }} to a template, which gives the unencrypted files to all clusters",
-				strings.TrimPrefix(glob, slashed(path.Clean(c.folder))))
+		glob := strings.TrimPrefix(valuesAction.ReplaceAllString(entry, "*"), slashed(path.Clean(c.folder)))
+		searchesAllFolders := strings.HasPrefix(glob, "*") && strings.Contains(glob, "/") // such a glob keeps no values file
+		if valuesAction.MatchString(entry) && !searchesAllFolders {
+			advice += ", or add " + actionThatReads(glob) + " to a template, which gives the unencrypted files to all clusters"
 		}
 		return errors.New("the file is left out of the bundle, because it is in helm.valuesFiles: " + advice)
 	}
@@ -137,9 +137,17 @@ func (c guardedChart) whyLeftOut(name string) error {
 			"list it in helm.valuesFiles and read .Values, or add {{/* .Files.Get %.200q */}} to a template, which gives its key to all clusters", name)
 	}
 	if slices.ContainsFunc(c.LeftOut.Hidden, func(entry string) bool { return strings.HasPrefix(dest+"/", entry+"/") }) {
-		return fmt.Errorf("the file is left out of the bundle, because it is hidden: add {{/* .Files.Get %.200q */}} to a template", name)
+		return fmt.Errorf("the file is left out of the bundle, because it is hidden: add %s to a template", actionThatReads(name))
 	}
 	return nil
+}
+
+// actionThatReads returns a template action that prints nothing, and from which a sync learns that the chart needs a file or a glob.
+func actionThatReads(name string) string {
+	if strings.ContainsAny(name, "*?[{") {
+		return fmt.Sprintf("{{ $_ := $.Files.Glob %.200q }}", name) // the */ of a glob would end a comment
+	}
+	return fmt.Sprintf("{{/* .Files.Get %.200q */}}", name)
 }
 
 func (f guardedFiles) chart() (c guardedChart, isGuarded bool) {
