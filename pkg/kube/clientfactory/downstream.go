@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/rancher/wrangler/v3/pkg/gvk"
-	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
@@ -49,12 +49,14 @@ func NewDownstream(cfg *rest.Config) (*Downstream, error) {
 
 // ApplySet makes the objects exist as given, as a set that is known by its ID alone: the hash label of its objects is that
 // of a bundle with the same set ID, which therefore takes them over. Every object's kind must be in kinds. An object that
-// is no longer wanted is removed only from the namespaces that objects of its kind are still given for; a Namespace is
-// never removed. Secrets with data are refused: the engine keeps the first bytes of every value in an annotation.
+// is no longer wanted is removed only from the namespaces that objects of its kind are still given for. A cluster-scoped
+// one is never removed, because it may belong to an agent in another namespace: all agents without a scope have the same set ID.
+// Secrets with data are refused: the engine keeps the first bytes of every value in an annotation.
 func (d *Downstream) ApplySet(ctx context.Context, setID string, kinds []schema.GroupVersionKind, objs ...runtime.Object) error {
 	if setID == "" || len(objs) == 0 {
 		return errors.New("apply set: it needs an ID and at least one object")
 	}
+	var clusterScoped []schema.GroupVersionKind
 	for _, obj := range objs {
 		kind, err := gvk.Get(obj)
 		if err != nil {
@@ -66,13 +68,16 @@ func (d *Downstream) ApplySet(ctx context.Context, setID string, kinds []schema.
 		if err := RefuseSecret(obj); err != nil {
 			return fmt.Errorf("apply set %s: %w", setID, err)
 		}
+		if object, ok := obj.(metav1.Object); ok && object.GetNamespace() == "" {
+			clusterScoped = append(clusterScoped, kind)
+		}
 	}
 	err := NewApply(d.discovery, d.Dynamic).
 		WithContext(ctx).
 		WithSetID(setID).
 		WithDynamicLookup().
 		WithGVK(kinds...).
-		WithNoDeleteGVK(corev1.SchemeGroupVersion.WithKind("Namespace")).
+		WithNoDeleteGVK(clusterScoped...).
 		ApplyObjects(objs...)
 	if err = IgnoreGone(err); err != nil {
 		return fmt.Errorf("apply set %s: %w", setID, err)

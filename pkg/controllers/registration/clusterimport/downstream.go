@@ -25,7 +25,7 @@ import (
 	"github.com/rancher/fleet/pkg/registration/kubeconfigsecret"
 )
 
-// agentKinds are all kinds that an agent's objects can have. A kind stays listed when it is no longer generated, so that it is pruned.
+// agentKinds are all kinds that an agent's objects can have.
 var agentKinds = []schema.GroupVersionKind{
 	corev1.SchemeGroupVersion.WithKind("ServiceAccount"),
 	corev1.SchemeGroupVersion.WithKind("ConfigMap"),

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
@@ -45,6 +46,27 @@ func TestTheFirstImport(t *testing.T) {
 	h.work1(t)
 	assert.Empty(t, h.writes(), "until the agent has had its time nothing more is to be done")
 	assert.Empty(t, d.Requests())
+}
+
+// The bundle of an agent that Helm has installed has the same set ID as an imported agent in the default namespace.
+func TestAnImportKeepsThePermissionsOfAgentsInOtherNamespaces(t *testing.T) {
+	h, d := joined(t)
+	others := map[string]string{"ClusterRole": names.AgentRole("other"), "ClusterRoleBinding": names.AgentRoleBinding("other")}
+	for kind, name := range others {
+		object := &unstructured.Unstructured{}
+		object.SetGroupVersionKind(rbacv1.SchemeGroupVersion.WithKind(kind))
+		object.SetName(name)
+		object.SetLabels(d.Object("ClusterRole", "", names.AgentRole(system)).GetLabels())
+		require.NotEmpty(t, object.GetLabels())
+		d.Put(object)
+	}
+
+	h.change(t, redeploy)
+	importAgain(t, h, d)
+
+	for kind, name := range others {
+		assert.NotNil(t, d.Object(kind, "", name), kind)
+	}
 }
 
 func TestOnlyANewNamespaceForTheHostNetworkIsPrivileged(t *testing.T) {
