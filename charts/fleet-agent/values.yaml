@@ -37,7 +37,7 @@ systemRegistrationNamespace: cattle-fleet-clusters-system
 existingSecret: ""
 
 # If empty, the agent trusts only apiServerCA, or the system roots if that is empty too. strict requires apiServerCA, and
-# system-store trusts both. A token's values have the hub's mode.
+# system-store trusts both. A token's values have the hub's mode. An empty mode follows a hub that changes to system-store.
 agentTLSMode: ""
 
 # Identifies this cluster when it registers again. Defaults to the UID of the kube-system namespace.

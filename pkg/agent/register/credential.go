@@ -23,6 +23,8 @@ type storedCredential struct {
 	server, token string
 	ca            []byte
 	fallback      fallback
+	// followsSystemStore is fallback.SystemStore, unless the agent has given that mode up since.
+	followsSystemStore bool
 }
 
 // newStoredCredential returns a credential that the hub has just granted.
@@ -34,6 +36,7 @@ func newStoredCredential(join joinConfig, c registration.Credential, token strin
 		bootstrapDigest:     join.digest,
 		server:              join.APIServerURL,
 		ca:                  join.APIServerCA,
+		fallback:            fallback{SystemStore: join.settings.followsSystemStore},
 	}
 	return out.withToken(token)
 }
@@ -66,6 +69,7 @@ func readStoredCredential(secret *corev1.Secret) (storedCredential, error) {
 		ca:                  cfg.CAData,
 		fallback:            readFallback(secret.Data),
 	}
+	c.followsSystemStore = c.fallback.SystemStore && secret.Annotations[registration.CAVerifiedAnnotation] == ""
 	if err := c.validate(); err != nil {
 		return storedCredential{}, fmt.Errorf("Secret %s/%s: %w", secret.Namespace, secret.Name, err)
 	}
@@ -111,12 +115,12 @@ func (c storedCredential) data() map[string][]byte {
 
 // key identifies the credential together with its TLS mode.
 func (c storedCredential) key(tlsMode string) string {
-	return digest(string(c.kubeconfig), c.deploymentNamespace, c.workspace, c.cluster, tlsMode)
+	return digest(string(c.kubeconfig), c.deploymentNamespace, c.workspace, c.cluster, c.tlsMode(tlsMode))
 }
 
 // session creates a client for the credential, without sending a request.
 func (c storedCredential) session(tlsMode, userAgent, fingerprint string) (hub.Session, error) {
-	client, err := hub.Dial(c.kubeconfig, tlsMode, userAgent)
+	client, err := hub.Dial(c.kubeconfig, c.tlsMode(tlsMode), userAgent)
 	if err != nil {
 		return hub.Session{}, err
 	}

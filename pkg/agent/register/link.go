@@ -32,7 +32,7 @@ const (
 	maxAddressError = 250
 )
 
-// fallback is how the agent finds the hub once its credential stops working. It is stored with the credential, so that
+// fallback is how the agent reaches the hub once its credential, address or CA stops working. It is stored with the credential, so that
 // registering with another hub discards it.
 type fallback struct {
 	Previous      hubaddress.Address `json:"previous,omitzero"`
@@ -41,6 +41,8 @@ type fallback struct {
 	HubKey        ed25519.PublicKey  `json:"hubKey,omitempty"`
 	// LastFile is when the last recovery file that was used was issued.
 	LastFile time.Time `json:"lastFile,omitzero"`
+	// SystemStore means that the hub has asked an agent without a TLS mode to trust the system's roots too.
+	SystemStore bool `json:"systemStore,omitempty"`
 }
 
 // readFallback ignores a damaged value: the credential works without it, and the next heartbeat pins the key again.
@@ -117,9 +119,11 @@ func (s *Supervisor) maintainLink(ctx context.Context) error {
 	if last := s.link.announced.Load(); state == CredentialWorks && last != nil && last.key == s.current.key {
 		a, ok = hubaddress.Parse(last.annotation)
 	}
-	s.tightenTrust(ctx, a.CAOnly && s.mayTighten)
-	if ok && !a.CAOnly && s.isTightened {
-		return s.restoreSystemStore(ctx) // the write starts the next pass
+	s.tightenTrust(ctx, a.CAOnly && (s.mayTighten || c.followsSystemStore))
+	lacksHubsMode := a.SystemStore && c.tlsMode(s.settings.TLSMode) == ""
+	if lacksHubsMode || (ok && !a.CAOnly && s.isTightened) {
+		c.fallback.SystemStore = a.SystemStore
+		return s.trustSystemStore(ctx, c) // the write starts the next pass
 	}
 	if ok && (a.RecoveryURL != c.fallback.RecoveryURL || !a.HubKey.Equal(c.fallback.HubKey)) {
 		c.fallback.RecoveryURL, c.fallback.HubKey = a.RecoveryURL, a.HubKey

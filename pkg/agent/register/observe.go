@@ -12,6 +12,7 @@ import (
 	"github.com/rancher/fleet/pkg/agent/pace"
 	"github.com/rancher/fleet/pkg/common/names"
 	"github.com/rancher/fleet/pkg/registration"
+	"github.com/rancher/fleet/pkg/registration/hubaddress"
 )
 
 // observed is the result of one pass over the agent's namespace. The Supervisor keeps the details that outlive the pass.
@@ -183,8 +184,14 @@ func (s *Supervisor) observeBootstrap(secret *corev1.Secret) {
 		b.state = BootstrapUnusable
 		return
 	}
+	joinSettings := *s.settings
+	parsed, _ := registration.ParseBootstrap(secret.Data) // newJoinConfig reports the error
+	address := hubaddress.Address{URL: parsed.APIServerURL, CA: string(parsed.APIServerCA)}
+	if address.Digest() == s.current.stored.address().Digest() { // any other address may be another hub's
+		joinSettings = joinSettings.forHubOf(s.current.stored)
+	}
 	var err error
-	if b.config, err = newJoinConfig(secret, *s.settings, s.clusterUID); err != nil {
+	if b.config, err = newJoinConfig(secret, joinSettings, s.clusterUID); err != nil {
 		b.state = BootstrapUnusable
 		s.reporter.warning(topicBootstrap, EventBootstrapInvalid, err.Error(), err.Error()+"; waiting for it to change")
 		return

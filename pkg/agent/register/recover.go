@@ -73,13 +73,14 @@ func (r *rescue) recoverFrom(ctx context.Context, base string) (storedCredential
 		return storedCredential{}, fmt.Errorf("the hub granted another cluster, %s/%s", c.workspace, c.cluster)
 	}
 	// The order is kept, so that a chart upgrade that repeats the original bootstrap Secret is still recognized.
-	c.bootstrapDigest, c.fallback = old.bootstrapDigest, fallback{RecoveryURL: base, HubKey: old.fallback.HubKey, LastFile: grant.Issued}
+	c.bootstrapDigest = old.bootstrapDigest
+	c.fallback = fallback{RecoveryURL: base, HubKey: old.fallback.HubKey, LastFile: grant.Issued, SystemStore: c.fallback.SystemStore}
 	return c, err
 }
 
 // registerWith writes no bootstrap Secret, so nothing is left behind if the old credential starts working again.
 func (r *rescue) registerWith(ctx context.Context, grant recovery.Grant) (storedCredential, error) {
-	config := r.config
+	config := r.config.forHubOf(r.credential)
 	config.ClientID = grant.ClientID
 	join, err := newJoinConfig(&corev1.Secret{Data: grant.Bootstrap.SecretData()}, config, r.clusterUID)
 	if err != nil {

@@ -100,6 +100,8 @@ type settings struct {
 	Labels   map[string]string
 	// TLSMode is empty if it is not set; see clientconfig.EffectiveTLSMode.
 	TLSMode string
+	// followsSystemStore means that TLSMode comes from the hub instead.
+	followsSystemStore bool
 	// Options are nil where the ConfigMap has none.
 	Options *fleet.AgentOptions
 }

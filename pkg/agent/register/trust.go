@@ -20,7 +20,8 @@ import (
 )
 
 // An agent that has the TLS mode system-store only by default gives it up once it has connected with its CA alone. It records that on
-// its credential, because a restricted agent may not write its ConfigMap.
+// its credential, because a restricted agent may not write its ConfigMap. An agent without a mode follows the hub's system-store, and gives
+// it up in the same way.
 
 const topicTrust topic = "trust"
 
@@ -59,6 +60,21 @@ func (snap snapshot) isTightened() bool {
 	return snap.hasSystemStoreByDefault && snap.credential != nil && snap.credential.Annotations[registration.CAVerifiedAnnotation] != ""
 }
 
+// tlsMode returns the mode for this credential, given that of the settings.
+func (c storedCredential) tlsMode(configured string) string {
+	if configured == "" && c.followsSystemStore {
+		return config.TLSSystemStore
+	}
+	return configured
+}
+
+// forHubOf returns the settings for registering again with the hub of a credential.
+func (s settings) forHubOf(c storedCredential) settings {
+	s.followsSystemStore = s.TLSMode == "" && c.followsSystemStore
+	s.TLSMode = c.tlsMode(s.TLSMode)
+	return s
+}
+
 // tightenTrust tries the current credential once with its CA alone, if that is due.
 func (s *Supervisor) tightenTrust(ctx context.Context, isDue bool) {
 	if isDue && s.trust != nil && s.trust.key == s.current.key {
@@ -81,17 +97,20 @@ func (s *Supervisor) tightenTrust(ctx context.Context, isDue bool) {
 	})
 }
 
-// restoreSystemStore returns to the ConfigMap's mode, for a hub that asks for system-store again.
-func (s *Supervisor) restoreSystemStore(ctx context.Context) error {
+// trustSystemStore stores the credential without the record that its CA is enough, for a hub that asks for system-store.
+func (s *Supervisor) trustSystemStore(ctx context.Context, c storedCredential) error {
+	s.reporter.logged(topicTrust, config.TLSSystemStore, "Trusting the system's roots too, because the hub has agentTLSMode system-store")
 	return s.store.write(ctx, names.AgentCredentialStore, func(secret *corev1.Secret) bool {
-		_, isRecorded := secret.Annotations[registration.CAVerifiedAnnotation]
+		isCurrent := bytes.Equal(secret.Data[registration.KeyKubeconfig], c.kubeconfig)
 		delete(secret.Annotations, registration.CAVerifiedAnnotation)
-		return isRecorded
+		secret.Data = c.data()
+		return isCurrent
 	})
 }
 
 // tryCA returns an error if it has no answer yet.
 func (s *Supervisor) tryCA(ctx context.Context, c storedCredential) error {
+	c.followsSystemStore = false
 	_, err := s.testCredentialOnce(ctx, c, "")
 	if clientconfig.IsUntrusted(err) {
 		s.reporter.logged(topicTrust, c.address().Digest(), fmt.Sprintf("Still trusting the system's roots, because apiServerCA does not verify %s", c.server))

@@ -73,6 +73,9 @@ type Announcement struct {
 	MoveTo *Address `json:"moveTo,omitempty"`
 	// CAOnly means that the hub does not ask for the TLS mode system-store, so an agent that has it only by default may give it up.
 	CAOnly bool `json:"caOnly,omitempty"`
+	// SystemStore means that the hub has changed to that mode, so an agent without a mode follows. A hub that has had it since an
+	// earlier version may have it only by default, and sets neither field.
+	SystemStore bool `json:"systemStore,omitempty"`
 	// RecoveryURL and HubKey are empty if recovery is disabled.
 	RecoveryURL string            `json:"recoveryURL,omitempty"`
 	HubKey      ed25519.PublicKey `json:"hubKey,omitempty"`
@@ -90,14 +93,18 @@ func Parse(annotation string) (Announcement, bool) {
 // Announce returns the annotation that follows previous on a Cluster's Lease. It is usually empty for an imported Cluster, which
 // gets its settings by another import.
 func Announce(previous string, c *fleet.Cluster, cfg config.Config, hubKey ed25519.PublicKey) string {
+	last, _ := Parse(previous)
+	hasSystemStore := cfg.AgentTLSMode == config.TLSSystemStore
+	changedToSystemStore := hasSystemStore && (last.CAOnly || last.SystemStore)
 	switch isImported := c.Spec.KubeConfigSecret != ""; {
 	case isImported && registration.HadSystemStore(c, cfg):
 		return Announcement{CAOnly: true}.encode()
+	case isImported && changedToSystemStore && c.Status.AgentTLSMode == config.TLSSystemStore: // with this status, no import may be due
+		return Announcement{SystemStore: true}.encode()
 	case isImported:
 		return ""
 	}
-	last, _ := Parse(previous)
-	next := Announcement{Digest: last.Digest, Changed: last.Changed, CAOnly: cfg.AgentTLSMode != config.TLSSystemStore}
+	next := Announcement{Digest: last.Digest, Changed: last.Changed, CAOnly: !hasSystemStore, SystemStore: changedToSystemStore}
 	if address := Configured(cfg); address.URL != "" {
 		next.Digest = address.Digest()
 		next.Changed = last.Changed || last.Digest != "" && last.Digest != next.Digest

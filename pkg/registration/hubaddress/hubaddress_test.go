@@ -46,3 +46,25 @@ func TestSiteWithItsOwnURLGetsOnlyTheCA(t *testing.T) {
 		assert.Equal(t, want, a.MoveTo, used)
 	}
 }
+
+func TestOnlyAChangeToSystemStoreIsAnnounced(t *testing.T) {
+	imported := &fleet.Cluster{Spec: fleet.ClusterSpec{KubeConfigSecret: "kubeconfig"}, Status: fleet.ClusterStatus{AgentTLSMode: config.TLSSystemStore}}
+	for name, c := range map[string]*fleet.Cluster{"token": {}, "import": imported} {
+		annotation := ""
+		for _, step := range []struct {
+			name, mode string
+			want       Announcement
+		}{
+			{"the former default", config.TLSSystemStore, Announcement{}},
+			{"still the former default", config.TLSSystemStore, Announcement{}},
+			{"no mode", "", Announcement{CAOnly: true}},
+			{"a change", config.TLSSystemStore, Announcement{SystemStore: true}},
+			{"it stays for an agent that is offline", config.TLSSystemStore, Announcement{SystemStore: true}},
+			{"no mode again", "", Announcement{CAOnly: true}},
+		} {
+			annotation = Announce(annotation, c, config.Config{AgentTLSMode: step.mode}, nil)
+			a, _ := Parse(annotation)
+			assert.Equal(t, step.want, a, "%s: %s", name, step.name)
+		}
+	}
+}

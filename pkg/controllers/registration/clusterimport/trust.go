@@ -51,7 +51,7 @@ func (h *handler) verifyCA(ctx context.Context, in observed, d decision) error {
 // connected with its CA alone. If the hub asks for system-store again, the agent has to forget that it did.
 func prepareAgentTLSMode(ctx context.Context, downstream *clientfactory.Downstream, in observed) (string, error) {
 	mode := in.config.AgentTLSMode
-	if mode == config.TLSStrict || in.cluster.Status.AgentTLSMode != config.TLSSystemStore {
+	if mode != config.TLSSystemStore && !registration.HadSystemStore(in.cluster, in.config) {
 		return mode, nil
 	}
 	secrets := downstream.Clients.CoreV1().Secrets(in.options.Namespace)

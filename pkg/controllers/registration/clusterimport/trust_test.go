@@ -62,6 +62,19 @@ func TestAHubWithoutATLSModeTightensWithoutAnImport(t *testing.T) {
 	assert.False(t, record(t, h).CAVerified)
 }
 
+func TestAnImportWithSystemStoreUndoesAnEarlierTightening(t *testing.T) {
+	h, d := joined(t)
+	assert.Equal(t, config.TLSStrict, h.cluster().Status.AgentTLSMode)
+	d.Put(&corev1.Secret{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"}, ObjectMeta: metav1.ObjectMeta{
+		Namespace: system, Name: names.AgentCredentialStore, Annotations: map[string]string{registration.CAVerifiedAnnotation: "true"},
+	}})
+
+	h.configure(t, map[string]any{"agentTLSMode": config.TLSSystemStore})
+
+	assert.Contains(t, importAgain(t, h, d), config.TLSSystemStore)
+	assert.Empty(t, d.Object("Secret", system, names.AgentCredentialStore).GetAnnotations())
+}
+
 func TestTheCAOfAnOfflineClusterIsTriedWhenItReconnects(t *testing.T) {
 	h, d := joined(t)
 	h.configure(t, map[string]any{"agentTLSMode": config.TLSSystemStore})
