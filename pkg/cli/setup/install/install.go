@@ -14,7 +14,6 @@ import (
 
 	"github.com/rancher/fleet/charts"
 	"github.com/rancher/fleet/pkg/cli/view/hubview"
-	"github.com/rancher/fleet/pkg/common/config"
 	"github.com/rancher/fleet/pkg/common/userfile"
 	"github.com/rancher/fleet/pkg/common/version"
 	"github.com/rancher/fleet/pkg/helmdeployer/helmclient"
@@ -80,14 +79,8 @@ func checkedValues(ctx context.Context, client *userclient.Client, hub *helmclie
 		previous = hub.Current.Config
 	}
 	values := hubValues(previous, o.Values, client.Config.Host, func(address string) []byte { return verifiedCA(ctx, client.Config, ca, address) })
-	if needsSystemStore(ctx, hub.Current, values) {
-		if !hadSystemStore(hub.Current) { // what this machine sees must not weaken the agents' trust
-			return nil, fmt.Errorf("only the system's roots verify %s, and apiServerCA does not: if its certificate is a public one, add --set apiServerCA=; "+
-				"if a proxy inspects this machine's connections, add --set agentTLSMode=%s", text(values, registration.KeyAPIServerURL), config.TLSStrict)
-		}
-		values[tlsModeValue] = config.TLSSystemStore
-		o.Logf("Warning: only the system's roots verify %s, and apiServerCA does not, so the hub uses agentTLSMode %s. "+
-			"If its certificate is a public one, run this command again with --set apiServerCA=,agentTLSMode=.", text(values, registration.KeyAPIServerURL), config.TLSSystemStore)
+	if err := checkTrust(ctx, hub.Current, values, o.Logf); err != nil {
+		return nil, err
 	}
 	if err := checkImages(hub.Current, hubChart, values); err != nil {
 		return nil, err

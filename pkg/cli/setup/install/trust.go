@@ -2,6 +2,7 @@ package install
 
 import (
 	"context"
+	"fmt"
 	"net/url"
 
 	"helm.sh/helm/v3/pkg/chartutil"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/rancher/fleet/pkg/common/config"
 	"github.com/rancher/fleet/pkg/kube/clientconfig"
+	"github.com/rancher/fleet/pkg/kube/userclient"
 	"github.com/rancher/fleet/pkg/registration"
 )
 
@@ -30,6 +32,22 @@ func verifiedCA(ctx context.Context, kubeconfig *rest.Config, ca []byte, address
 		return nil
 	}
 	return ca
+}
+
+// checkTrust refuses an address that only the system's roots verify. For a hub that had system-store by default, it sets that mode in values instead.
+func checkTrust(ctx context.Context, current *release.Release, values chartutil.Values, logf userclient.Logf) error {
+	if !needsSystemStore(ctx, current, values) {
+		return nil
+	}
+	address := text(values, registration.KeyAPIServerURL)
+	if !hadSystemStore(current) { // what this machine sees must not weaken the agents' trust
+		return fmt.Errorf("only the system's roots verify %s, and apiServerCA does not: if its certificate is a public one, add --set apiServerCA= "+
+			"and do not pass --api-server-ca-file; if a proxy inspects this machine's connections, add --set agentTLSMode=%s", address, config.TLSStrict)
+	}
+	values[tlsModeValue] = config.TLSSystemStore
+	logf("Warning: only the system's roots verify %s, and apiServerCA does not, so the hub uses agentTLSMode %s. If its certificate is a public one, "+
+		"run this command again with --set apiServerCA=,agentTLSMode=. Do not pass --api-server-ca-file then.", address, config.TLSSystemStore)
+	return nil
 }
 
 // needsSystemStore reports whether agents could not connect with the CA that an existing hub keeps. Removing that instead would
