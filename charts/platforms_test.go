@@ -110,6 +110,10 @@ func TestAnUpgradeChangesNoImageRepository(t *testing.T) {
 		assertRepository(t, upgrade(mirrorValues("old.example.net", formerDefault), mirrorValues(mirror, local)), mirror+"/"+formerDefault)
 		assertRepository(t, upgrade(mirrorValues("", formerDefault), mirrorValues(mirror, local)), mirror+"/fleet")
 		assertRepository(t, upgrade(mirrorValues(mirror+"/rancher", local), mirrorValues(mirror+"/rancher", local)), mirror+"/rancher/fleet")
+		if chart("").chart == hubChart { // an agent does not record its previous mirror
+			assertRepository(t, upgrade(mirrorValues("old.example.net/rancher", local), mirrorValues(mirror, local)), mirror+"/fleet")
+		}
+		assertRepository(t, upgrade(mirrorValues(mirror, formerDefault), mirrorValues(mirror, "fleet")), mirror+"/fleet")
 		assertRepository(t, upgrade(mirrorValues(mirror, formerDefault), values), replaced)
 		assertRepository(t, upgrade(mirrorValues("", formerDefault), mirrorValues("", local)), local)
 	}

@@ -26,8 +26,11 @@ also if the mirror has a new address. */}}
 {{- if kindIs "invalid" .root.Values.prefixRegistry -}}
 {{- $usesPrefix = contains (print " " $mirror $repository ":") $deployed -}}
 {{- end -}}
+{{- /* The path of this mirror, or of the previous one, may itself end in /rancher. */ -}}
+{{- $previousMirror := default "" $config.systemDefaultRegistry -}}
+{{- $hasNewName := or (contains (print " " $mirror $path ":") $deployed) (contains (print " " $previousMirror $path ":") $deployed) -}}
 {{- /* Upstream Fleet has no heartbeats. Its repository has its own images, so a switch must leave it. */ -}}
-{{- $hadFormerDefault := and $config.agentHeartbeatInterval (contains (print "/rancher/" $path ":") $deployed) (not (contains (print " " $mirror $path ":") $deployed)) -}}
+{{- $hadFormerDefault := and $config.agentHeartbeatInterval (contains (print "/rancher/" $path ":") $deployed) (not $hasNewName) -}}
 {{- if and (hasPrefix "localhost/" $repository) $hadFormerDefault -}}
 {{- $repository = print "rancher/" $path -}}
 {{- else if not $usesPrefix -}}
