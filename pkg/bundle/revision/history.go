@@ -21,6 +21,13 @@ const DeploymentAnnotation = names.Prefix + "revisions"
 // spec.deploymentID, or 0. It is written only together with that field.
 const PreviousAnnotation = names.Prefix + "previous-revision"
 
+// JobsAnnotation is on a revision that was replaced while a Job ran. It has the IDs of its Jobs, separated by spaces.
+const JobsAnnotation = names.Prefix + "jobs"
+
+// AwaitedJobAnnotation is on a revision that has waited for a dependency's Job. It stays if the revision is replaced while it still
+// waits only for dependencies.
+const AwaitedJobAnnotation = names.Prefix + "awaited-job"
+
 // Entries returns the history of sorted revisions. The Bundle's status has the newer outcomes, unless a restore dropped it.
 func Entries(revisions []*fleet.BundleRevision, status []fleet.RevisionStatus) []fleet.RevisionStatus {
 	var entries []fleet.RevisionStatus
@@ -71,13 +78,16 @@ type Progress struct {
 	Deployed, Good int64
 	// Failed is set if the deployed revision fails on a cluster.
 	Failed bool
+	// FailedJobs are the revisions with a Job that has failed since they were replaced.
+	FailedJobs []int64
 	// Rejected is the version that a rollback rejected.
 	Rejected string
 	// Clusters counts the clusters that run each revision.
 	Clusters map[int64]int
 }
 
-// Update sets the outcomes and cluster counts of a history. A good revision stays good unless a rollback rejects it.
+// Update sets the outcomes and cluster counts of a history. A good revision stays good unless a rollback rejects it, or its Job
+// fails after it was replaced.
 func (p Progress) Update(history []fleet.RevisionStatus) {
 	for i := range history {
 		e := &history[i]
@@ -86,6 +96,8 @@ func (p Progress) Update(history []fleet.RevisionStatus) {
 		switch {
 		case !deployed && e.Version == p.Rejected:
 			e.Outcome, p.Rejected = fleet.RevisionRolledBack, "" // only the newest revision of that version
+		case !deployed && e.Outcome != fleet.RevisionRolledBack && slices.Contains(p.FailedJobs, e.Revision):
+			e.Outcome = fleet.RevisionFailed
 		case e.Outcome == fleet.RevisionReady, e.Revision == p.Good && (deployed || e.Outcome == fleet.RevisionProgressing):
 			e.Outcome = fleet.RevisionReady
 		case deployed && p.Failed:

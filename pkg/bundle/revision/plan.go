@@ -221,6 +221,26 @@ func (t Timeline) To(at int) (steps []Step, err error) {
 	return steps, nil
 }
 
+// ToGood is To for a commit that the user has not chosen. A Bundle that was still waiting for a dependency's Job there returns to the
+// good revision that ran meanwhile. Skipping the commit would roll that dependency back beyond its Job.
+func (t Timeline) ToGood(at int) ([]Step, error) {
+	steps, err := t.To(at)
+	for i, s := range steps {
+		if s.To == nil || s.To.Outcome != fleet.RevisionSuperseded {
+			continue
+		}
+		rev, good := Find(s.History.Revisions, s.To.Revision), LastGood(s.History.Entries, s.To.Revision)
+		if rev == nil || rev.Annotations[AwaitedJobAnnotation] == "" || good == nil {
+			continue
+		}
+		step, _ := s.History.To(good.Revision) // it is in the history
+		step.added = s.added
+		step.Notes = append(step.Notes, fmt.Sprintf("its revision %d is skipped, because that was still waiting for a Job when it was replaced", s.To.Revision))
+		steps[i] = step
+	}
+	return steps, err
+}
+
 // noteAdded records the Bundles that stay installed, and warns that a recreated one cannot take its objects back from them.
 func noteAdded(steps []Step) {
 	const maxAdded = 100 // limits the annotation
@@ -272,7 +292,7 @@ func (t Timeline) LastGood() (int, error) {
 		if t.Commits[at].Incomplete {
 			continue
 		}
-		steps, err := t.To(at)
+		steps, err := t.ToGood(at)
 		if err != nil {
 			return 0, err
 		}
@@ -319,7 +339,11 @@ func onlyWaits(s Step) bool {
 	if b == nil || s.To.Outcome != fleet.RevisionProgressing || b.Status.Summary.NotReady+b.Status.Summary.ErrApplied > 0 {
 		return false
 	}
+	return WaitsForDependency(b) || conditions.IsTrue(b.Status.Conditions, conditionJobRunning)
+}
+
+// WaitsForDependency reports whether a Bundle waits for a dependency, and none of its clusters is failing.
+func WaitsForDependency(b *fleet.Bundle) bool {
 	ready := conditions.GetCondition(b.Status.Conditions, fleet.BundleConditionReady)
-	waitsForDependency := ready != nil && ready.Reason == fleet.BundleDeploymentReasonWaitingForDependency
-	return waitsForDependency || conditions.IsTrue(b.Status.Conditions, conditionJobRunning)
+	return ready != nil && ready.Reason == fleet.BundleDeploymentReasonWaitingForDependency
 }

@@ -29,8 +29,9 @@ func (p *planner) lastAdmitted(c *cluster) int64 {
 	}
 	a := p.admissions()
 	partition := a.partition[c.candidate.Key()]
-	if unapproved := p.unapprovedRevisions(c); len(c.olderDependencies)+len(unapproved) > 0 {
-		return p.lastAdmittedBy(partition, a.inUse[partition], c.olderDependencies, unapproved...)
+	except := append(p.unapprovedRevisions(c), p.History.failedAfterwards(c.candidate.Deployment)...)
+	if len(c.olderDependencies)+len(except) > 0 {
+		return p.lastAdmittedBy(partition, a.inUse[partition], c.olderDependencies, except...)
 	}
 	return a.revision[partition]
 }
@@ -103,7 +104,8 @@ func (p *planner) previousRevision(bd *fleet.BundleDeployment) int64 {
 	outcome := p.History.outcome(number)
 	isUnknown := outcome == ""
 	mayBeBroken := p.History.isRejected(number) || !worked && outcome == fleet.RevisionFailed
-	if isUnknown || mayBeBroken || runsReleaseThatWasHeld(bd) {
+	hasFailedSince := slices.Contains(p.History.failedAfterwards(bd), number)
+	if isUnknown || mayBeBroken || hasFailedSince || runsReleaseThatWasHeld(bd) {
 		return 0
 	}
 	return number
@@ -189,6 +191,9 @@ func (p *planner) planRevisions() {
 			}
 			p.recordApprovals(&updated.Spec)
 			updated.Spec.Dependencies = p.syncedDependencies(rev.Spec.Dependencies)
+			if p.awaitsJob && hist.Rollback.To == 0 && !hist.IsGood(rev.Spec.Revision) {
+				setAnnotation(&updated.ObjectMeta, revision.AwaitedJobAnnotation, "true")
+			}
 		}
 		if !maps.Equal(rev.Annotations, updated.Annotations) || !equality.Semantic.DeepEqual(rev.Spec, updated.Spec) {
 			p.plan.Revisions = append(p.plan.Revisions, updated.DeepCopy())

@@ -84,12 +84,15 @@ func (p *planner) checkDependencies() {
 		for _, r := range d.Deployed.Refusals {
 			refused[r.Key()] = !r.Quiet
 		}
-		outdated := p.outdatedMessage(d, synced)
+		outdated, wasDelayed := p.outdatedMessage(d, synced), d.History.wasDelayedByJob()
 		unready := fmt.Sprintf("%s waits for its dependency %s, which is not ready", p.History.Bundle.Name, nameOf(d.Bundle))
 		for i := range p.clusters {
 			c := &p.clusters[i]
 			key := c.candidate.Key()
 			t := d.Deployed.Requested[key]
+			if t != nil && (wasDelayed || bdstatus.RunningJob(t.Deployment) != "") {
+				p.awaitsJob = true
+			}
 			if older := d.olderRevision(t, synced); older > 0 && !c.hasVersion() {
 				if c.olderDependencies == nil {
 					c.olderDependencies = map[string]int64{}

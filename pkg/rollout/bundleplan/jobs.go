@@ -2,8 +2,10 @@ package bundleplan
 
 import (
 	"fmt"
+	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/bundle/revision"
@@ -11,6 +13,9 @@ import (
 	"github.com/rancher/fleet/pkg/rollout/stages"
 	"github.com/rancher/fleet/pkg/status/bdstatus"
 )
+
+// maxRecordedJobs limits revision.JobsAnnotation. Jobs beyond the limit are not tracked.
+const maxRecordedJobs = 500
 
 // withoutJobInRollback keeps a Job that a rollback has started on one cluster from delaying the others.
 func (p *planner) withoutJobInRollback(placement stages.Placement) stages.Placement {
@@ -51,6 +56,81 @@ func (s *Snapshot) waitsOnlyForJob(number int64) (hasJob bool) {
 		hasJob = hasJob || bdstatus.RunningJob(bd) != ""
 	}
 	return hasJob
+}
+
+// startedJobs returns revision.JobsAnnotation for a revision that is being replaced. It leaves out the Jobs that another revision
+// has recorded, or the failure of one that has run for weeks would send a rollback back that far.
+func (s *Snapshot) startedJobs(number int64) string {
+	ids := sets.New[string]()
+	for i := range s.Candidate.Targets {
+		bd := s.Candidate.Targets[i].Deployment
+		if bdstatus.RunningJob(bd) != "" && revision.Of(bd, bd.Spec.DeploymentID, s.History.Revisions) == number {
+			ids.Insert(bdstatus.JobIDs(bd)...)
+		}
+	}
+	for _, rev := range s.History.Revisions {
+		if rev.Spec.Revision != number {
+			ids.Delete(recordedJobs(rev)...)
+		}
+	}
+	return strings.Join(sets.List(ids)[:min(len(ids), maxRecordedJobs)], " ")
+}
+
+func recordedJobs(rev *fleet.BundleRevision) []string {
+	return strings.Fields(rev.Annotations[revision.JobsAnnotation])
+}
+
+// revisionsWithFailedJobs returns the replaced revisions whose Jobs are failed now on too many clusters, under whichever version.
+// The oldest good revision is never one of them, because a rollback to it may still repair the other workloads.
+func (p *planner) revisionsWithFailedJobs() (numbers []int64) {
+	var failures [][]string
+	for i := range p.clusters {
+		if bd := p.clusters[i].candidate.Deployment; bdstatus.HasFailedJob(bd) {
+			failures = append(failures, bdstatus.FailedJobIDs(bd))
+		}
+	}
+	limit := stages.MaxFailures(p.History.Bundle.Spec.RolloutStrategy, len(p.clusters))
+	if len(failures) <= limit {
+		return nil
+	}
+	entries := p.History.Entries()
+	for _, rev := range p.History.Revisions {
+		jobs, clusters := sets.New(recordedJobs(rev)...), 0
+		for _, ids := range failures {
+			if jobs.HasAny(ids...) {
+				clusters++
+			}
+		}
+		if clusters > limit && revision.LastGood(entries, rev.Spec.Revision) != nil {
+			numbers = append(numbers, rev.Spec.Revision)
+		}
+	}
+	return numbers
+}
+
+// hasFailedJob reports whether a revision's Job has failed after it was replaced.
+func hasFailedJob(rev *fleet.BundleRevision) bool {
+	return rev.Spec.Outcome == fleet.RevisionFailed && rev.Annotations[revision.JobsAnnotation] != ""
+}
+
+// failedAfterwards returns the revisions that only seemed to work on a cluster, because their Job had yet to fail. bd may be nil.
+func (h History) failedAfterwards(bd *fleet.BundleDeployment) (numbers []int64) {
+	if !bdstatus.HasFailedJob(bd) {
+		return nil
+	}
+	ids := bdstatus.FailedJobIDs(bd) // a Job that its TTL has removed has none
+	for _, rev := range h.Revisions {
+		if hasFailedJob(rev) && (len(ids) == 0 || sets.New(recordedJobs(rev)...).HasAny(ids...)) {
+			numbers = append(numbers, rev.Spec.Revision)
+		}
+	}
+	return numbers
+}
+
+// wasDelayedByJob reports whether the stored spec has waited for a dependency's Job, and has yet to become good.
+func (h History) wasDelayedByJob() bool {
+	rev := revision.Find(h.Revisions, h.Current())
+	return rev != nil && rev.Annotations[revision.AwaitedJobAnnotation] != "" && !h.IsGood(rev.Spec.Revision)
 }
 
 // returnsToPartial reports whether a command has returned to a good revision that some partitions never admitted. It is a new

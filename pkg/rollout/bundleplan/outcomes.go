@@ -16,6 +16,7 @@ const defaultHistoryLimit = 10
 // At least one must be ready.
 func (p *planner) progress() revision.Progress {
 	progress := revision.Progress{Deployed: p.Candidate.Revision, Rejected: p.History.rejectedVersion(), Clusters: map[int64]int{}}
+	progress.FailedJobs = p.revisionsWithFailedJobs()
 	expected, ready := 0, map[int64]int{}
 	count := func(t *Target, number int64) {
 		placement := placementOf(t)

@@ -96,6 +96,8 @@ type planner struct {
 	hasReviews, waitsForSync bool
 	// waitsForCaches is set if a review cannot end because a cache is outdated.
 	waitsForCaches bool
+	// awaitsJob is set if a dependency's Job delays the candidate on any cluster.
+	awaitsJob bool
 }
 
 // cluster is a target of the candidate, and what is decided for it.

@@ -2,6 +2,7 @@ package bundleplan
 
 import (
 	"cmp"
+	"maps"
 	"time"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
@@ -31,11 +32,19 @@ func (s *Snapshot) ReplacedRevision(now time.Time) *fleet.BundleRevision {
 		}
 	}
 	outcome := revision.Outcome(replaced, hist.Bundle.Status.History)
-	becomesGood := outcome == fleet.RevisionProgressing && s.waitsOnlyForJob(replaced.Spec.Revision)
-	if failing == replaced.Spec.FailingWhenReplaced && !becomesGood {
+	isUndecided := outcome == fleet.RevisionProgressing && !hasFailedJob(replaced)
+	becomesGood := isUndecided && s.waitsOnlyForJob(replaced.Spec.Revision)
+	before := replaced
+	replaced = replaced.DeepCopy()
+	if isUndecided {
+		setAnnotation(&replaced.ObjectMeta, revision.JobsAnnotation, s.startedJobs(replaced.Spec.Revision))
+	}
+	if isUndecided && !revision.WaitsForDependency(hist.Bundle) {
+		setAnnotation(&replaced.ObjectMeta, revision.AwaitedJobAnnotation, "")
+	}
+	if failing == before.Spec.FailingWhenReplaced && !becomesGood && maps.Equal(before.Annotations, replaced.Annotations) {
 		return nil
 	}
-	replaced = replaced.DeepCopy()
 	replaced.Spec.FailingWhenReplaced = failing
 	// MaintainHistory would otherwise take another write to save the outcome.
 	switch replaced.Spec.Outcome = outcome; {

@@ -70,7 +70,7 @@ func (e *evaluation) findFailures() string {
 		}
 	}
 	slices.Sort(absent)
-	limit := maxFailures(e.strategy, len(e.Placements))
+	limit := MaxFailures(e.strategy, len(e.Placements))
 	slices.SortFunc(unready, func(a, b fleet.UnreadyCluster) int {
 		return cmp.Or(failedFirst(a)-failedFirst(b), a.Since.Compare(b.Since.Time), cmp.Compare(a.Name, b.Name))
 	})

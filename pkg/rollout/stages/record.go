@@ -80,7 +80,7 @@ func (e *evaluation) newRecord() *fleet.RevisionRollout {
 	if others := entryOf(e.recorded, otherClusters); others != nil && others.Admitted && entryOf(record, otherClusters) == nil {
 		record.Partitions = append(record.Partitions, *others)
 	}
-	limit := maxFailures(e.strategy, len(e.Placements)) + maxRecordedFailures
+	limit := MaxFailures(e.strategy, len(e.Placements)) + maxRecordedFailures
 	for _, u := range e.status.Unready {
 		if u.Failed && len(record.FailedClusters) < limit {
 			record.FailedClusters = append(record.FailedClusters, u.Name)

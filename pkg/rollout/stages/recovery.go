@@ -46,7 +46,7 @@ func (e *evaluation) trackRecoveries(unready map[string]fleet.UnreadyCluster) ma
 	slices.SortFunc(list, func(a, b fleet.RecentlyReadyCluster) int {
 		return cmp.Or(cmp.Compare(b.UsedSeconds, a.UsedSeconds), cmp.Compare(a.Name, b.Name))
 	})
-	e.status.RecentlyReady = list[:min(len(list), maxFailures(e.strategy, len(e.Placements))+maxRecentlyReady)]
+	e.status.RecentlyReady = list[:min(len(list), MaxFailures(e.strategy, len(e.Placements))+maxRecentlyReady)]
 	return lost
 }
 

@@ -60,9 +60,9 @@ func Validate(s *fleet.RolloutStrategy, path *field.Path) (errs field.ErrorList)
 	return errs
 }
 
-// maxFailures returns how many of the targets may fail. The strategy must be valid.
-func maxFailures(s *fleet.RolloutStrategy, targets int) int {
-	if s.MaxFailures == nil {
+// MaxFailures returns how many of the targets may fail. The strategy may be nil.
+func MaxFailures(s *fleet.RolloutStrategy, targets int) int {
+	if s == nil || s.MaxFailures == nil {
 		return 0
 	}
 	digits, percentage := strings.CutSuffix(s.MaxFailures.String(), "%")

@@ -26,7 +26,7 @@ func (c *cluster) isRecovering() bool {
 
 // tolerateUnconfirmed marks and returns the unconfirmed clusters, if the rollout would continue even if all of them failed.
 func (e *evaluation) tolerateUnconfirmed() sets.Set[types.NamespacedName] {
-	room := maxFailures(e.strategy, len(e.Placements))
+	room := MaxFailures(e.strategy, len(e.Placements))
 	for _, u := range e.status.Unready {
 		if u.Failed {
 			room--

@@ -5,9 +5,11 @@ import (
 	"slices"
 
 	"github.com/rancher/wrangler/v3/pkg/genericcondition"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/common/names"
 )
 
 // ConditionJobRunning is True on an unconfirmed BundleDeployment with a Job that has not finished, and on its Bundle. Otherwise it is
@@ -56,4 +58,45 @@ func WithoutRunningJob(bd *fleet.BundleDeployment) *fleet.BundleDeployment {
 		return c.Type == ConditionUnconfirmed && c.Reason == string(JobRunning)
 	})
 	return &changed
+}
+
+// JobIDs identifies the Jobs of a BundleDeployment. A Job that is recreated gets another ID.
+func JobIDs(bd *fleet.BundleDeployment) (ids []string) {
+	for _, r := range bd.Status.Resources {
+		if isJob(r.APIVersion, r.Kind) {
+			ids = append(ids, jobID(r))
+		}
+	}
+	return ids
+}
+
+// FailedJobIDs is JobIDs for the Jobs that have failed permanently, and still exist.
+func FailedJobIDs(bd *fleet.BundleDeployment) (ids []string) {
+	for _, unready := range bd.Status.NonReadyStatus {
+		if !isFailedJob(unready) {
+			continue
+		}
+		for _, r := range bd.Status.Resources {
+			if isJob(r.APIVersion, r.Kind) && r.Namespace == unready.Namespace && r.Name == unready.Name {
+				ids = append(ids, jobID(r))
+			}
+		}
+	}
+	return ids
+}
+
+// HasFailedJob also covers a Job that its TTL has removed. bd may be nil.
+func HasFailedJob(bd *fleet.BundleDeployment) bool {
+	return bd != nil && slices.ContainsFunc(bd.Status.NonReadyStatus, isFailedJob)
+}
+
+// isFailedJob is false between the attempts of a Job, when only its Pods have an error.
+func isFailedJob(r fleet.NonReadyStatus) bool { return isJob(r.APIVersion, r.Kind) && r.Summary.Error }
+
+func isJob(apiVersion, kind string) bool {
+	return kind == "Job" && apiVersion == batchv1.SchemeGroupVersion.String()
+}
+
+func jobID(r fleet.BundleDeploymentResource) string {
+	return names.Hex(fmt.Sprintf("%s/%s/%d", r.Namespace, r.Name, r.CreatedAt.Unix()), 8)
 }

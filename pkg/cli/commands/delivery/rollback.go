@@ -114,13 +114,15 @@ func rollBackGitRepo(c *cli.Context, h *hub.Client, repo *fleet.GitRepo) error {
 			}
 		}
 	} else {
+		stepsTo := timeline.ToGood
 		at, err := timeline.LastGood()
 		if c.IsSet(flagTo) {
+			stepsTo = timeline.To
 			at, err = timeline.Find(strings.ToLower(c.String(flagTo)))
 		}
 		if err == nil {
 			plan.Commit = &timeline.Commits[at]
-			plan.Items, err = timeline.To(at)
+			plan.Items, err = stepsTo(at)
 		}
 		if err != nil {
 			return fmt.Errorf("%w; see `fleet gitrepo history %s/%s`", err, repo.Namespace, repo.Name)
