@@ -501,6 +501,13 @@ rules:
 - apiGroups:
   - fleet.cattle.io
   resources:
+  - bundlerevisions
+  - contents
+  verbs:
+  - get
+- apiGroups:
+  - fleet.cattle.io
+  resources:
   - imagescans
   verbs:
   - list

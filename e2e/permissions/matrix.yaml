@@ -266,6 +266,8 @@ rules:
       - get,list,watch bundledeployments.fleet.cattle.io
       - get,list,watch gitreporestrictions.fleet.cattle.io
       - get,list,watch policies.fleet.cattle.io
+      - get bundlerevisions.fleet.cattle.io
+      - get contents.fleet.cattle.io
       - delete,list imagescans.fleet.cattle.io
       - create,delete,get,list,update,watch secrets
       - create,patch events
@@ -279,6 +281,8 @@ rules:
       - get,list,watch bundledeployments.fleet.cattle.io
       - get,list,watch gitreporestrictions.fleet.cattle.io
       - get,list,watch policies.fleet.cattle.io
+      - get bundlerevisions.fleet.cattle.io
+      - get contents.fleet.cattle.io
       - delete,list imagescans.fleet.cattle.io
       - create,delete,get,list,update,watch secrets
       - create,patch events

@@ -82,6 +82,7 @@ func registerGitRepo(ctx context.Context, d *dependencies) (worker, error) {
 	}
 	gitrepo.Register(ctx, gitrepo.Deps{
 		GitRepos: d.Fleet.GitRepo(), Bundles: d.Fleet.Bundle(), Deployments: d.Fleet.BundleDeployment(), Policies: d.Fleet.Policy(),
+		Revisions: d.Fleet.BundleRevision(), Contents: d.Fleet.Content(),
 		Restrictions: d.Fleet.GitRepoRestriction(), ImageScans: d.Fleet.ImageScan(), Secrets: d.Core.Secret(), ConfigMaps: d.Core.ConfigMap(),
 		CRD: kube.DefinitionOf(d.Dynamic, names.GitRepoCRD), Events: d.events, Registry: d.objectRegistry(), Git: d.Git, Shard: d.Shard, SystemNamespace: d.Names.System,
 		Leases: d.Coordination.Lease(), Workers: d.workersOf("GitRepo"), SyncTimeout: d.SyncTimeout, InsecureSkipHostKeyChecks: d.InsecureSkipHostKeyChecks, DisableOCIStorage: d.DisableOCIStorage,

@@ -22,6 +22,10 @@ rules:
   - apiGroups: [fleet.cattle.io]
     resources: [bundledeployments, gitreporestrictions, policies]
     verbs: [get, list, watch]
+  # A commit that reverts to the revision of a rollback keeps its compressed files.
+  - apiGroups: [fleet.cattle.io]
+    resources: [bundlerevisions, contents]
+    verbs: [get]
   # ImageScans that upstream Fleet created are deleted with their GitRepo.
   - apiGroups: [fleet.cattle.io]
     resources: [imagescans]

@@ -168,5 +168,5 @@ func newBundleStore(c *cli.Context) (store.Store, error) {
 	if err != nil {
 		return store.Store{}, err
 	}
-	return store.Store{Bundles: clients.Fleet.Bundle(), Secrets: clients.Core.Secret()}, nil
+	return store.Store{Bundles: clients.Fleet.Bundle(), Secrets: clients.Core.Secret(), Revisions: clients.Fleet.BundleRevision(), Contents: clients.Fleet.Content()}, nil
 }

@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/util/retry"
 
@@ -148,6 +149,7 @@ func (h *handler) storeBundles(in *input, bundles []*fleet.Bundle, prune bool) (
 		OCISecret: in.repo.Spec.OCIRegistrySecret, DisableOCI: h.DisableOCIStorage, Incomplete: len(in.built.result.Errors) > 0,
 		TrustedKeys: in.source.trustedKeys, Equivalent: rebuild.Equivalents(in.built.result),
 	}
+	request.Neighbors, _ = h.Bundles.Cache().List(in.repo.Namespace, labels.Everything()) // a cache does not fail
 	var skipped []string
 	for _, bundle := range bundles {
 		if in.held[bundle.Name] != "" {
@@ -167,7 +169,7 @@ func (h *handler) storeBundles(in *input, bundles []*fleet.Bundle, prune bool) (
 	in.keepPausesOnRestore(request.Bundles)
 	ctx, cancel := context.WithTimeout(h.ctx, h.SyncTimeout)
 	defer cancel()
-	changes, err := store.Store{Bundles: h.Bundles, Secrets: h.Secrets}.Sync(ctx, request)
+	changes, err := store.Store{Bundles: h.Bundles, Secrets: h.Secrets, Revisions: h.Revisions, Contents: h.Contents}.Sync(ctx, request)
 	changes.Unchanged = append(changes.Unchanged, skipped...)
 	for _, bundle := range in.bundles {
 		if bundlerevision.Active(bundle).Recreated {

@@ -33,6 +33,8 @@ type Deps struct {
 	GitRepos     fleetv1.GitRepoController
 	Bundles      fleetv1.BundleController
 	Deployments  fleetv1.BundleDeploymentController
+	Revisions    fleetv1.BundleRevisionClient
+	Contents     fleetv1.ContentClient
 	Policies     fleetv1.PolicyController
 	Restrictions fleetv1.GitRepoRestrictionController
 	ImageScans   fleetv1.ImageScanClient

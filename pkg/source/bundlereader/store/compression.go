@@ -19,7 +19,8 @@ import (
 // they would count as a new version, which is deployed and ends a rollback. A new Bundle may be a rolled-back one that was renamed.
 func (w *writer) keepResources(ctx context.Context, have, want *fleet.Bundle) error {
 	isEquivalent := w.equivalent[want.Name]
-	if isEquivalent == nil && !slices.ContainsFunc(want.Spec.Resources, func(r fleet.BundleResource) bool { return r.Encoding == content.EncodingGzip }) {
+	isCompressed := slices.ContainsFunc(want.Spec.Resources, func(r fleet.BundleResource) bool { return r.Encoding == content.EncodingGzip })
+	if isEquivalent == nil && !isCompressed {
 		return nil
 	}
 	earlier := []*fleet.Bundle{have}
@@ -33,10 +34,49 @@ func (w *writer) keepResources(ctx context.Context, have, want *fleet.Bundle) er
 		}
 		if slices.EqualFunc(stored, want.Spec.Resources, content.SameFile) || isEquivalent != nil && !Redeploys(old, want) && isEquivalent(stored) {
 			want.Spec.Resources = slices.Clone(stored)
-			break
+			return nil
 		}
 	}
+	if isCompressed {
+		w.keepCompressionOfRollback(ctx, have, want)
+	}
 	return nil
+}
+
+// keepCompressionOfRollback covers a commit that reverts to the revision of a rollback, and a rolled-back Bundle that has moved here
+// from another repository. It skips what it cannot read, because that must block neither a fix nor an unrelated Bundle.
+func (w *writer) keepCompressionOfRollback(ctx context.Context, have, want *fleet.Bundle) {
+	var earlier []*fleet.Bundle
+	if have == nil {
+		earlier = slices.DeleteFunc(slices.Clone(w.neighbors), func(b *fleet.Bundle) bool { return w.existing[b.Name] != nil || revision.Active(b).To == 0 })
+	} else if to := revision.Active(have).To; to > 0 {
+		earlier = []*fleet.Bundle{{ObjectMeta: have.ObjectMeta, Spec: w.filesOfRevision(have, to)}}
+	}
+	for _, old := range earlier {
+		if stored, err := w.storedResources(ctx, old, want); err == nil && slices.EqualFunc(stored, want.Spec.Resources, content.SameFile) {
+			want.Spec.Resources = slices.Clone(stored)
+			return
+		}
+	}
+}
+
+// filesOfRevision returns a spec that has only resources or their artifact, and is empty if those cannot be read.
+func (w *writer) filesOfRevision(have *fleet.Bundle, number int64) (spec fleet.BundleSpec) {
+	rev, err := w.Revisions.Get(have.Namespace, revision.Name(have.Name, number), metav1.GetOptions{})
+	if err != nil {
+		return spec
+	}
+	if artifact := revision.Artifact(rev); len(artifact) > 0 {
+		return fleet.BundleSpec{ContentsID: artifact[0]}
+	}
+	object, err := w.Contents.Get(rev.Spec.Content, metav1.GetOptions{})
+	if err != nil {
+		return spec
+	}
+	if manifest, err := content.Decode(object); err == nil {
+		spec.Resources = manifest.Resources()
+	}
+	return spec
 }
 
 // Redeploys reports whether want has other values or is forced. Equivalent resources may not suit other values.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"encoding/base64"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -12,7 +13,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/bundle/content"
@@ -91,6 +94,71 @@ func TestARenamedBundleWithAnotherCompressionKeepsTheRejectedVersion(t *testing.
 	assert.Equal(t, rejected, revision.Version(&renamed.Spec, ""))
 }
 
+func TestAMovedBundleWithAnotherCompressionKeepsTheRejectedVersion(t *testing.T) {
+	old := compressedBundle(t, "old", "a.txt", "first", gzip.NoCompression)
+	rejected := revision.Version(&old.Spec, "")
+	old.Labels[fleet.RepoLabel] = "other"
+	old.Annotations = map[string]string{revision.RollbackAnnotation: revision.Rollback{To: 1, Rejected: rejected}.String()}
+	for text, isSame := range map[string]bool{"first": true, "second": false} {
+		bundles := controllertest.New[*fleet.Bundle, *fleet.BundleList](fleet.SchemeGroupVersion.Group, "bundles")
+		_, err := Store{Bundles: bundles}.Sync(t.Context(), Request{
+			Namespace: "ws", RepoName: "repo", DisableOCI: true, Neighbors: []*fleet.Bundle{old},
+			Bundles: []*fleet.Bundle{compressedBundle(t, "new", "a.txt", text, gzip.BestCompression)},
+		})
+		require.NoError(t, err)
+		assert.Equal(t, isSame, revision.Version(&bundles.Live("ws", "new").Spec, "") == rejected, text)
+	}
+}
+
+func TestARevertKeepsTheCompressionOfARollback(t *testing.T) {
+	group := fleet.SchemeGroupVersion.Group
+	for name, test := range map[string]struct {
+		text                            string
+		rolledBack, lost, denied, keeps bool
+	}{
+		"it was rolled back to": {text: "first", rolledBack: true, keeps: true},
+		"there is no rollback":  {text: "first"},
+		"the commit is a fix":   {text: "third", rolledBack: true},
+		"its Content is lost":   {text: "first", rolledBack: true, lost: true},
+		"it may not be read":    {text: "first", rolledBack: true, denied: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bundles := controllertest.New[*fleet.Bundle, *fleet.BundleList](group, "bundles")
+			revisions := controllertest.New[*fleet.BundleRevision, *fleet.BundleRevisionList](group, "bundlerevisions")
+			contents := controllertest.NewCluster[*fleet.Content, *fleet.ContentList](group, "contents")
+
+			first := compressedBundle(t, "app", "a.txt", "first", gzip.NoCompression)
+			manifest, err := content.New(first.Spec.Resources)
+			require.NoError(t, err)
+			object, err := manifest.Content()
+			require.NoError(t, err)
+			rev, _, err := revision.New(first, fleet.RevisionInfo{Revision: 1, Version: revision.Version(&first.Spec, "")}, manifest.ID(), nil)
+			require.NoError(t, err)
+			revisions.Add(rev)
+			if !test.lost {
+				contents.Add(object)
+			}
+			if test.denied {
+				contents.Fail = func(string, string) error {
+					return apierrors.NewForbidden(schema.GroupResource{Group: group, Resource: "contents"}, object.Name, errors.New("denied"))
+				}
+			}
+			have := compressedBundle(t, "app", "a.txt", "second", gzip.NoCompression)
+			if test.rolledBack {
+				have.Annotations = map[string]string{revision.RollbackAnnotation: revision.Rollback{To: 1, Rejected: revision.Version(&have.Spec, "")}.String()}
+			}
+			bundles.Add(have)
+
+			want := compressedBundle(t, "app", "a.txt", test.text, gzip.BestCompression)
+			syncOne(t, Store{Bundles: bundles, Revisions: revisions, Contents: contents}, want)
+			if test.keeps {
+				want = first
+			}
+			assert.Equal(t, want.Spec.Resources, bundles.Live("ws", "app").Spec.Resources)
+		})
+	}
+}
+
 func TestAnUnreadableArtifactStopsOnlyARolledBackBundleInTheCurrentRegistry(t *testing.T) {
 	for name, test := range map[string]struct {
 		status                   int
@@ -120,7 +188,8 @@ func TestAnUnreadableArtifactStopsOnlyARolledBackBundleInTheCurrentRegistry(t *t
 			}
 			secrets := controllertest.New[*corev1.Secret, *corev1.SecretList]("", "secrets")
 			secrets.Add(own.Secret("ws", old.Spec.ContentsID))
-			w := &writer{Store: Store{Secrets: secrets}, registry: &current}
+			revisions := controllertest.New[*fleet.BundleRevision, *fleet.BundleRevisionList](fleet.SchemeGroupVersion.Group, "bundlerevisions")
+			w := &writer{Store: Store{Secrets: secrets, Revisions: revisions}, registry: &current}
 
 			err := w.keepResources(t.Context(), old, compressedBundle(t, "app", "a.txt", "first", gzip.BestCompression))
 			assert.Equal(t, test.fails, err != nil, "%v", err)

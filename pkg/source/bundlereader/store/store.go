@@ -34,6 +34,9 @@ import (
 type Store struct {
 	Bundles fleetcontrollers.BundleClient
 	Secrets corecontrollers.SecretClient
+	// Revisions and Contents are only read, and only by Sync.
+	Revisions fleetcontrollers.BundleRevisionClient
+	Contents  fleetcontrollers.ContentClient
 }
 
 // Request is the desired set of Bundles of one repository.
@@ -59,6 +62,8 @@ type Request struct {
 	TrustedKeys []string
 	// Equivalent has tests by the name of a Bundle. If its stored resources pass, they are kept until something else changes.
 	Equivalent map[string]func(stored []fleet.BundleResource) bool
+	// Neighbors are the Bundles of the namespace, if they are known. A new Bundle may be one of them that has moved here.
+	Neighbors []*fleet.Bundle
 }
 
 // Changes lists the names of Bundles by what Sync did to them.
@@ -82,6 +87,7 @@ type writer struct {
 	registry   *ocistorage.Registry
 	trusted    []string
 	equivalent map[string]func([]fleet.BundleResource) bool
+	neighbors  []*fleet.Bundle
 	// existing are the repository's Bundles by name, stale those of them that are no longer wanted.
 	existing map[string]*fleet.Bundle
 	stale    []*fleet.Bundle
@@ -139,6 +145,7 @@ func (s Store) Sync(ctx context.Context, req Request) (Changes, error) {
 func (s Store) observe(req Request) (*writer, error) {
 	registry, err := s.registryFor(req)
 	w := &writer{Store: s, registry: registry, trusted: req.TrustedKeys, equivalent: req.Equivalent, incomplete: req.Incomplete, existing: map[string]*fleet.Bundle{}}
+	w.neighbors = req.Neighbors
 	if err != nil || req.RepoName == "" {
 		return w, err
 	}
