@@ -222,15 +222,15 @@ func (t Timeline) To(at int) (steps []Step, err error) {
 }
 
 // ToGood is To for a commit that the user has not chosen. A Bundle that was still waiting for a dependency's Job there returns to the
-// good revision that ran meanwhile. Skipping the commit would roll that dependency back beyond its Job.
+// good revision that ran meanwhile, if it has one. Skipping the commit would roll that dependency back beyond its Job.
 func (t Timeline) ToGood(at int) ([]Step, error) {
 	steps, err := t.To(at)
 	for i, s := range steps {
-		if s.To == nil || s.To.Outcome != fleet.RevisionSuperseded {
+		if !awaitedJob(s) {
 			continue
 		}
-		rev, good := Find(s.History.Revisions, s.To.Revision), LastGood(s.History.Entries, s.To.Revision)
-		if rev == nil || rev.Annotations[AwaitedJobAnnotation] == "" || good == nil {
+		good := LastGood(s.History.Entries, s.To.Revision)
+		if good == nil {
 			continue
 		}
 		step, _ := s.History.To(good.Revision) // it is in the history
@@ -239,6 +239,15 @@ func (t Timeline) ToGood(at int) ([]Step, error) {
 		steps[i] = step
 	}
 	return steps, err
+}
+
+// awaitedJob reports whether a step leads to a revision that was replaced while it waited for a dependency's Job.
+func awaitedJob(s Step) bool {
+	if s.To == nil || s.To.Outcome != fleet.RevisionSuperseded {
+		return false
+	}
+	rev := Find(s.History.Revisions, s.To.Revision)
+	return rev != nil && rev.Annotations[AwaitedJobAnnotation] != ""
 }
 
 // noteAdded records the Bundles that stay installed, and warns that a recreated one cannot take its objects back from them.
@@ -320,7 +329,8 @@ func isBad(s Step) bool {
 	if b := s.History.Bundle; b != nil && b.Status.Display.ReadyClusters == "0/0" {
 		return false
 	}
-	return s.Action != Keep && s.To.Outcome != fleet.RevisionReady || keepsFailed(s)
+	returnsToUnready := s.Action != Keep && s.To.Outcome != fleet.RevisionReady && !awaitedJob(s)
+	return returnsToUnready || keepsFailed(s)
 }
 
 // keepsFailed reports whether a step keeps a revision that is not good, although the Bundle has an earlier one that is.

@@ -159,8 +159,9 @@ func TestRollbackOfACommitWhoseDependentsWaitedForAJob(t *testing.T) {
 		l.settle()
 	}
 	for name, test := range map[string]struct {
-		steps func(*lab)
-		want  string
+		steps          func(*lab)
+		want           string
+		addsDependents bool
 	}{
 		"all bundles change again": {want: "v2 v2", steps: func(l *lab) {
 			l.createJob("canary")
@@ -171,6 +172,13 @@ func TestRollbackOfACommitWhoseDependentsWaitedForAJob(t *testing.T) {
 			l.createJob("canary")
 			commit(l, "c2", "v2", app, dependent, indirect)
 			commit(l, "c3", "bad", dependent, indirect)
+			l.setJob("canary", false)
+		}},
+		"the Job's commit adds the dependents": {want: "v2 v2", addsDependents: true, steps: func(l *lab) {
+			l.createJob("canary")
+			commit(l, "c2", "v2", app)
+			commit(l, "c2", "v1", dependent, indirect)
+			commit(l, "c3", "bad", app, dependent, indirect)
 			l.setJob("canary", false)
 		}},
 		"the Job fails": {want: "v1 v1", steps: func(l *lab) {
@@ -198,7 +206,10 @@ func TestRollbackOfACommitWhoseDependentsWaitedForAJob(t *testing.T) {
 			l := newLab(t, false)
 			l.join("canary")
 			l.join("prod")
-			commit(l, "c1", "v1", app, dependent, indirect)
+			commit(l, "c1", "v1", app)
+			if !test.addsDependents {
+				commit(l, "c1", "v1", dependent, indirect)
+			}
 			l.settle()
 			test.steps(l)
 			l.settle()
