@@ -48,7 +48,10 @@ func (w *writer) keepResources(ctx context.Context, have, want *fleet.Bundle) er
 func (w *writer) keepCompressionOfRollback(ctx context.Context, have, want *fleet.Bundle) {
 	var earlier []*fleet.Bundle
 	if have == nil {
-		earlier = slices.DeleteFunc(slices.Clone(w.neighbors), func(b *fleet.Bundle) bool { return w.existing[b.Name] != nil || revision.Active(b).To == 0 })
+		earlier = slices.DeleteFunc(slices.Clone(w.neighbors), func(b *fleet.Bundle) bool {
+			isElsewhere := b.Spec.TargetNamespace != want.Spec.TargetNamespace || b.Spec.DefaultNamespace != want.Spec.DefaultNamespace
+			return isElsewhere || w.existing[b.Name] != nil || revision.Active(b).To == 0
+		})
 	} else if to := revision.Active(have).To; to > 0 {
 		earlier = []*fleet.Bundle{{ObjectMeta: have.ObjectMeta, Spec: w.filesOfRevision(have, to)}}
 	}

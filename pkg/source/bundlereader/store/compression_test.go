@@ -99,10 +99,12 @@ func TestAMovedBundleWithAnotherCompressionKeepsTheRejectedVersion(t *testing.T)
 	rejected := revision.Version(&old.Spec, "")
 	old.Labels[fleet.RepoLabel] = "other"
 	old.Annotations = map[string]string{revision.RollbackAnnotation: revision.Rollback{To: 1, Rejected: rejected}.String()}
+	elsewhere := compressedBundle(t, "elsewhere", "a.txt", "first", gzip.BestSpeed)
+	elsewhere.Labels, elsewhere.Annotations, elsewhere.Spec.DefaultNamespace = old.Labels, old.Annotations, "elsewhere"
 	for text, isSame := range map[string]bool{"first": true, "second": false} {
 		bundles := controllertest.New[*fleet.Bundle, *fleet.BundleList](fleet.SchemeGroupVersion.Group, "bundles")
 		_, err := Store{Bundles: bundles}.Sync(t.Context(), Request{
-			Namespace: "ws", RepoName: "repo", DisableOCI: true, Neighbors: []*fleet.Bundle{old},
+			Namespace: "ws", RepoName: "repo", DisableOCI: true, Neighbors: []*fleet.Bundle{elsewhere, old},
 			Bundles: []*fleet.Bundle{compressedBundle(t, "new", "a.txt", text, gzip.BestCompression)},
 		})
 		require.NoError(t, err)
