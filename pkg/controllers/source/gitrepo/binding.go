@@ -69,8 +69,8 @@ func inheritStatusOrigin(repo *fleet.GitRepo, remote git.Remote) error {
 	if remote.Binding == nil || spec == nil || spec.SecretRef != nil || posted == nil || posted.Posts == 0 {
 		return nil
 	}
-	isOriginOfAPI := spec.Address == "" && strings.HasPrefix(origin, "https:")
-	if !isOriginOfAPI || !inheritsOrigin(repo, origin) {
+	isOriginOfAPI := spec.Address == "" || git.Remote{URL: spec.Address + "/statuses"}.Origin() == origin
+	if !isOriginOfAPI || !strings.HasPrefix(origin, "https:") || !inheritsOrigin(repo, origin) {
 		return nil
 	}
 	return remote.Binding.Add(origin)

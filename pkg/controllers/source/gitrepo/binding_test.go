@@ -91,6 +91,7 @@ func TestCommitStatusesOfAPublicRepositoryKeepTheirOrigin(t *testing.T) {
 		"never accepted":               {func(r *fleet.GitRepo) { r.Status.CommitStatus.Posts = 0 }, false},
 		"with its own Secret":          {func(r *fleet.GitRepo) { r.Spec.CommitStatus.SecretRef = &fleet.SecretReference{Name: "api"} }, false},
 		"posted to another address":    {func(r *fleet.GitRepo) { r.Spec.CommitStatus.Address = "https://git.example:8443" }, false},
+		"posted to its own address":    {func(r *fleet.GitRepo) { r.Spec.CommitStatus.Address = "https://git.example" }, true},
 		"turned off":                   {func(r *fleet.GitRepo) { r.Spec.CommitStatus = nil }, false},
 		"edited since":                 {func(r *fleet.GitRepo) { r.Generation++ }, false},
 		"synced by this release":       {func(r *fleet.GitRepo) { r.Status.SyncedInputs = comparedPrefix }, false},
