@@ -149,6 +149,7 @@ func TestRetainedNamespaceDoesNotExpireWithWhatOthersCreated(t *testing.T) {
 		want   VolumeState
 	}{
 		"with kubectl before":      {metav1.ObjectMeta{ManagedFields: by("kubectl-create")}, VolumeAdopted},
+		"only edited with kubectl": {metav1.ObjectMeta{ManagedFields: by("kubectl-patch")}, VolumeGone},
 		"with any tool afterwards": {metav1.ObjectMeta{ManagedFields: by("Terraform"), CreationTimestamp: later}, VolumeAdopted},
 		"by a controller before":   {metav1.ObjectMeta{ManagedFields: by("kube-controller-manager")}, VolumeGone},
 		"for an owner afterwards":  {metav1.ObjectMeta{CreationTimestamp: later, OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Service", Name: "web"}}}, VolumeGone},

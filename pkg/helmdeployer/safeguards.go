@@ -18,7 +18,7 @@ type Safeguards struct {
 	// RetainConfig is RetainVolumes for the dropped ConfigMaps and Secrets that a Pod still refers to. Without it, they are deleted.
 	RetainConfig func(context.Context, []Volume) error
 	// RetainedSince, if set, keeps DeleteVolume from deleting a Namespace with an object that was created after that time, or
-	// written with kubectl.
+	// with kubectl.
 	RetainedSince time.Time
 
 	// PendingBundles lists the bundles to which an object is handed over, instead of being deleted, if they declare it. It is

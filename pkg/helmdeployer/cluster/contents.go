@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -132,16 +131,19 @@ func (c *Client) observeForeignObjects(s *step) error {
 	if len(objects) == 0 {
 		return cmp.Or(doubt, cmp.Or(errs...))
 	}
-	s.facts.protectedContent = objects[0].String() + ", which was created after the Namespace was retained, or written with kubectl"
+	s.facts.protectedContent = objects[0].String() + ", which was created with kubectl, or after the Namespace was retained"
 	return nil
 }
+
+// kubectlCreators are the field managers of the commands that can create an object. An edit, such as resizing a claim, has another.
+var kubectlCreators = []string{"kubectl", "kubectl-client-side-apply", "kubectl-create", "kubectl-expose", "kubectl-replace", "kubectl-run"}
 
 // isForeign is false for what controllers created for the bundle, such as a StatefulSet's claims, or nothing would ever expire.
 func (c *Client) isForeign(o liveObject) bool {
 	if len(o.OwnerReferences) > 0 || hasHookAnnotation(o) {
 		return false
 	}
-	isKubectl := func(entry metav1.ManagedFieldsEntry) bool { return strings.HasPrefix(entry.Manager, "kubectl") }
+	isKubectl := func(entry metav1.ManagedFieldsEntry) bool { return slices.Contains(kubectlCreators, entry.Manager) }
 	return o.CreationTimestamp.After(c.RetainedSince) || slices.ContainsFunc(o.ManagedFields, isKubectl)
 }
 
