@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"path"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -59,7 +60,7 @@ func (b *bed) runRegistry(t *testing.T) *guarded {
 	return g
 }
 
-// push puts an image of an archive into the registry, under its own name. It has another digest there: a kubelet that has
+// push puts an image of an archive into the registry, as a mirror has it. It has another digest there: a kubelet that has
 // pulled an image with a secret gives it, under whatever name, only to pods that have the secret.
 func (g *guarded) push(t *testing.T, archive, image string) {
 	t.Helper()
@@ -69,7 +70,7 @@ func (g *guarded) push(t *testing.T, archive, image string) {
 	require.NoError(t, err)
 	content, err = mutate.CreatedAt(content, v1.Time{Time: time.Now()})
 	require.NoError(t, err)
-	there, err := name.NewTag(g.address+"/"+image, name.Insecure)
+	there, err := name.NewTag(g.address+"/"+path.Base(image), name.Insecure)
 	require.NoError(t, err)
 	require.NoError(t, remote.Write(there, content, remote.WithContext(t.Context()), remote.WithAuth(&authn.Basic{Username: pullUser, Password: pullPassword})))
 }
@@ -98,7 +99,7 @@ func TestAnAgentIsPulledFromAPrivateRegistryWithItsPullSecret(t *testing.T) {
 	}
 	r := b.runRegistry(t)
 	before := c.now(t)
-	r.push(t, oldVersion+".tar", "fleet-agent:"+oldVersion)
+	r.push(t, oldVersion+".tar", before.pod.Spec.Containers[0].Image)
 	require.NoError(t, nodes.PullPlainly(r.address))
 
 	c.change(t, map[string]any{"privateRepoURL": r.address})
