@@ -66,7 +66,9 @@ func inheritsOrigin(repo *fleet.GitRepo, origin string) bool {
 // download does not show that the Secret is needed.
 func inheritStatusOrigin(repo *fleet.GitRepo, remote git.Remote) error {
 	origin, spec, posted := remote.Origin(), repo.Spec.CommitStatus, repo.Status.CommitStatus
-	if remote.Binding == nil || spec == nil || spec.SecretRef != nil || posted == nil || posted.Posts == 0 {
+	usesDefaultSecret := remote.Binding != nil && spec != nil && spec.SecretRef == nil
+	wasAccepted := posted != nil && posted.Posts > 0
+	if !usesDefaultSecret || !wasAccepted {
 		return nil
 	}
 	isOriginOfAPI := spec.Address == "" || git.Remote{URL: spec.Address + "/statuses"}.Origin() == origin
