@@ -14,8 +14,8 @@ import (
 // StateSkipped replaces Passed for a stage without a cluster that has run the version.
 const StateSkipped fleet.StageState = "Skipped"
 
-// isEverywhere reports whether the version was released without a record, as by an earlier release of the hub, and no cluster has
-// another. Its rollout is over then, and a broken canary must not keep it from the clusters that join.
+// isEverywhere reports whether the version was released without a record, as by an earlier release of the hub, to all clusters with
+// a BundleDeployment. Its rollout is over then, and a broken canary must not keep it from the clusters that join.
 func (e *evaluation) isEverywhere() bool {
 	// After an unfinished rollout, a new version may be the same broken one for the canary, and the first for the other clusters.
 	if e.Record != nil || e.Previous != nil && (e.Previous.Version == e.Version || !e.Previous.Finished) {
@@ -24,7 +24,8 @@ func (e *evaluation) isEverywhere() bool {
 	isReleased := false
 	for _, s := range e.stages {
 		for _, c := range s.members {
-			if !c.released && c.Deployment != nil && c.Deployment.Spec.DeploymentID != "" {
+			// A first version that is only staged may have been held back, in a rollout whose record a restore has lost.
+			if !c.released && c.Deployment != nil {
 				return false
 			}
 			isReleased = isReleased || c.released

@@ -602,6 +602,16 @@ func TestRolloutModelRegressions(t *testing.T) {
 				{restoreInPlace, "", 39}, {"rollback", "", 95},
 			},
 		},
+		"a restore loses the record of a first version that fails on the canary": {
+			scenario{onlyOrder: true}, []event{{"back up", "", 29}, {"bad commit", "", 70}, {"move", "", 80}, {restoreInPlace, "", 59}},
+		},
+		"a restore loses the record of a failing first version, and returns a canary to production": {
+			scenario{onlyOrder: true},
+			[]event{{"back up", "", 29}, {"bad commit", "", 70}, {"change partition", "prod2", 76}, {"move", "", 80}, {restoreInPlace, "", 59}},
+		},
+		"a canary crashes once before the last cluster is noticed as offline": {
+			scenario{onlyOrder: true, large: true, week: true}, []event{{"lose link", "prod", 81}, {"recreate source", "", 2}, {"crash once", "canary", 68}},
+		},
 		"a rollback to a version that was never good withdraws the rejected one": {
 			scenario{}, []event{
 				{"bad commit", "", 88}, {"good commit", "", 20}, {"good commit", "", 8}, {"schedule", "prod2", 67}, {"wait", "", 47}, {"rollback to", "", 81},

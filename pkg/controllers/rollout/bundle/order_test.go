@@ -75,6 +75,22 @@ func TestListedPartitionsWaitForEachOther(t *testing.T) {
 			l.settle()
 			l.expect("v2 v2 v2")
 		},
+		"a site that an earlier release has left out runs the last good version until the canary is ready": func(l *lab) {
+			l.agent("canary").broken = true
+			l.push("v2", "")
+			l.join("prod2")
+			l.editCluster("prod2", func(c *fleet.Cluster) { c.Spec.Paused = true })
+			l.settle()
+			l.push("v2", ungated)
+			require.Empty(l.t, l.released(l.deployment("prod2")))
+			l.editCluster("prod2", func(c *fleet.Cluster) { c.Spec.Paused = false })
+			l.settle()
+			l.expect("v2 v2 v1")
+			assert.Contains(l.t, l.readyMessage(), "later partitions wait for each of its clusters that is not offline or paused")
+			l.agent("canary").broken = false
+			l.settle()
+			l.expect("v2 v2 v2")
+		},
 		"a rollback does not wait for a broken canary": func(l *lab) {
 			l.push("v2", ungated)
 			l.agent("canary").broken = true
