@@ -4,6 +4,7 @@ package origins
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -28,7 +29,23 @@ type Record struct {
 	Leases coordination.LeaseClient
 	// Field is the one in which a user can name a Secret instead.
 	Field string
+
+	// key is set if the origins are those of one key of the Secret. Its lines start with "SECRET/KEY".
+	key string
 }
+
+// OfKey returns the record for a credential that may be for another server than the rest of the Secret. A server that accepts it
+// must not get the rest. If the Secret has origins first, they apply to the key too.
+func (r Record) OfKey(key string) Record {
+	own := r
+	own.key = key
+	if len(own.cached()) == 0 && len(r.cached()) > 0 {
+		return r
+	}
+	return own
+}
+
+func (r Record) name() string { return path.Join(r.Secret, r.key) }
 
 func (r Record) cached() []string {
 	stored, _ := kube.Optional(r.ConfigMaps.Cache().Get(r.SystemNamespace, names.CredentialOriginsConfigMap)) // a cache has no other error
@@ -106,7 +123,7 @@ func (r Record) Add(origin string, isInherited bool) error {
 		if stored.Data == nil {
 			stored.Data = map[string]string{}
 		}
-		stored.Data[r.Workspace] = strings.TrimSpace(strings.TrimSpace(stored.Data[r.Workspace])+"\n"+r.Secret+" "+origin) + "\n"
+		stored.Data[r.Workspace] = strings.TrimSpace(strings.TrimSpace(stored.Data[r.Workspace])+"\n"+r.name()+" "+origin) + "\n"
 		if _, err := write(stored); err != nil {
 			return fmt.Errorf("recording the server of Secret %s in ConfigMap %s/%s: %w", r.Secret, stored.Namespace, stored.Name, err)
 		}
@@ -128,7 +145,7 @@ func (r Record) originsIn(stored *corev1.ConfigMap) (origins []string) {
 		return nil
 	}
 	for line := range strings.Lines(stored.Data[r.Workspace]) {
-		if fields := strings.Fields(line); len(fields) > 1 && fields[0] == r.Secret {
+		if fields := strings.Fields(line); len(fields) > 1 && fields[0] == r.name() {
 			origins = append(origins, fields[1:]...)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -316,6 +317,10 @@ func TestRejectedTokenIsShownUntilAGitHubAppReplacesIt(t *testing.T) {
 	assert.Empty(t, f.repos.Live("ns", "app").Status.CommitStatus.Error)
 }
 
+func (f *fixture) defaultOrigins() origins.Record {
+	return f.originsOf("ns", host{defaultSecret: "gitcredential"})
+}
+
 func (f *fixture) useDefaultSecret(password string) *fleet.GitRepo {
 	f.secrets.Add(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "gitcredential"}, Data: map[string][]byte{"password": []byte(password)}})
 	repo := f.repos.Live("ns", "app")
@@ -328,7 +333,7 @@ func TestFirstServerThatAcceptsADefaultSecretBecomesItsOrigin(t *testing.T) {
 	f := newFixture(t, github)
 	leases := controllertest.New[*coordinationv1.Lease, *coordinationv1.LeaseList]("coordination.k8s.io", "leases")
 	f.Leases = leases
-	origin, known := git.Remote{URL: f.useDefaultSecret("T").Spec.Repo}.Origin(), f.originsOf("ns", "gitcredential")
+	origin, known := git.Remote{URL: f.useDefaultSecret("T").Spec.Repo}.Origin(), f.defaultOrigins()
 	f.deploy("c1", "r")
 	assert.Empty(t, f.pass(10), "a restore may still bring back the origins")
 
@@ -344,21 +349,54 @@ func TestFirstServerThatAcceptsADefaultSecretBecomesItsOrigin(t *testing.T) {
 	assert.Error(t, known.CheckLive("https://other.example:443"))
 }
 
-func TestAnAcceptedTokenOpensNoPasswordToItsServer(t *testing.T) {
-	f := newFixture(t, github)
+// useTokenAndPassword returns the origin of the GitRepo.
+func (f *fixture) useTokenAndPassword() string {
+	leases := controllertest.New[*coordinationv1.Lease, *coordinationv1.LeaseList]("coordination.k8s.io", "leases")
+	leases.Add(restorepause.NewLease("system"))
+	f.Leases = leases
 	origin := git.Remote{URL: f.useDefaultSecret("").Spec.Repo}.Origin()
 	f.secrets.Add(&corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "gitcredential"}, Data: map[string][]byte{"token": []byte("T"), "password": []byte("P")},
 	})
+	return origin
+}
+
+func TestATokenBesideAPasswordHasItsOwnOrigin(t *testing.T) {
+	const other = "https://git.example:443"
+	f := newFixture(t, github)
+	origin := f.useTokenAndPassword()
 	f.deploy("c1", "r")
 	assert.Len(t, f.pass(10), 1)
-	assert.False(t, f.originsOf("ns", "gitcredential").Has(origin))
+	assert.False(t, f.defaultOrigins().Has(origin), "the server must not get the password")
+
+	require.NoError(t, f.defaultOrigins().Add(other, false), "a sync may need the password elsewhere")
+	f.deploy("c2", "r")
+	assert.Len(t, f.pass(10), 1)
+
+	repo := f.repos.Live("ns", "app")
+	repo.Spec.Repo = strings.Replace(repo.Spec.Repo, "127.0.0.1", "localhost", 1)
+	repo.Spec.CommitStatus.Address = strings.Replace(repo.Spec.CommitStatus.Address, "127.0.0.1", "localhost", 1)
+	f.repos.Add(repo)
+	f.deploy("c3", "r")
+	assert.Empty(t, f.pass(10))
+	assert.Contains(t, f.repos.Live("ns", "app").Status.CommitStatus.Error, "because it is for "+origin+": name a Secret")
+}
+
+func TestATokenBesideAPasswordFollowsTheOriginsOfASync(t *testing.T) {
+	f := newFixture(t, github)
+	origin := f.useTokenAndPassword()
+	require.NoError(t, f.defaultOrigins().Add("https://git.example:443", false))
+	f.deploy("c1", "r")
+	assert.Empty(t, f.pass(10))
+
+	require.NoError(t, f.defaultOrigins().Add(origin, true))
+	assert.Len(t, f.pass(10), 1)
 }
 
 func TestNamedSecretReachesAServerThatIsNoOrigin(t *testing.T) {
 	f := newFixture(t, github)
 	repo := f.useDefaultSecret("T")
-	require.NoError(t, f.originsOf("ns", "gitcredential").Add("https://git.example:443", false))
+	require.NoError(t, f.defaultOrigins().Add("https://git.example:443", false))
 	repo = repo.DeepCopy()
 	repo.Spec.CommitStatus.SecretRef = &fleet.SecretReference{Name: "gitcredential"}
 	f.repos.Add(repo)
@@ -369,7 +407,7 @@ func TestNamedSecretReachesAServerThatIsNoOrigin(t *testing.T) {
 func TestDefaultSecretReachesOnlyItsOrigins(t *testing.T) {
 	f := newFixture(t, github)
 	repo := f.useDefaultSecret("T")
-	record := origins.Record{ConfigMaps: f.ConfigMaps, SystemNamespace: "system", Workspace: "ns", Secret: "gitcredential"}
+	record := f.defaultOrigins()
 	require.NoError(t, record.Add("https://git.example:443", false))
 	f.deploy("c1", "r")
 	assert.Empty(t, f.pass(10))

@@ -199,7 +199,7 @@ func (h *handler) configure(s *state, repo *fleet.GitRepo) error {
 		return secret
 	}, kube.RancherCA(h.Secrets))
 	if err == nil && to.defaultSecret != "" {
-		err = h.originsOf(repo.Namespace, to.defaultSecret).CheckCached(to.origin)
+		err = h.originsOf(repo.Namespace, to).CheckCached(to.origin)
 	}
 	if err != nil || reflect.DeepEqual(to, s.host) {
 		return err
@@ -228,16 +228,21 @@ func (h *handler) liveBundles(repo *fleet.GitRepo, selector labels.Selector) (bu
 	return bundles, nil
 }
 
-func (h *handler) originsOf(workspace, secret string) origins.Record {
-	return origins.Record{
-		ConfigMaps: h.ConfigMaps, Leases: h.Leases, SystemNamespace: h.SystemNamespace, Workspace: workspace, Secret: secret, Field: "spec.commitStatus.secretRef",
+func (h *handler) originsOf(workspace string, to host) origins.Record {
+	record := origins.Record{
+		ConfigMaps: h.ConfigMaps, Leases: h.Leases, SystemNamespace: h.SystemNamespace, Workspace: workspace, Secret: to.defaultSecret,
+		Field: "spec.commitStatus.secretRef",
 	}
+	if to.hasOtherCredentials {
+		return record.OfKey("token")
+	}
+	return record
 }
 
 // postToOrigin makes the first server that accepts a default Secret its origin, as a sync does. No sync of a public repository would.
 func (h *handler) postToOrigin(ctx context.Context, s *state, workspace, name string) error {
-	known := h.originsOf(workspace, s.host.defaultSecret)
-	if s.host.defaultSecret == "" || s.host.hasOtherCredentials || known.Has(s.host.origin) {
+	known := h.originsOf(workspace, s.host)
+	if s.host.defaultSecret == "" || known.Has(s.host.origin) {
 		return h.post(ctx, s, name)
 	}
 	if err := known.CheckLive(s.host.origin); err != nil {
