@@ -26,6 +26,8 @@ type leftovers struct {
 
 	mu      sync.Mutex
 	volumes []fleet.RetainedVolume
+	// hasListed is set once expireVolumes has run.
+	hasListed bool
 }
 
 func (l *leftovers) wakeVolumes() {
@@ -41,7 +43,8 @@ func (l *leftovers) currentRequest() string {
 }
 
 // Leftovers returns the releases whose uninstall failed or that were kept for this hub, and the retained volumes by deadline.
-func (r *Reconciler) Leftovers() (releases []fleet.LeftoverRelease, volumes []fleet.RetainedVolume) {
+// isComplete is false until this process has listed the volumes.
+func (r *Reconciler) Leftovers() (releases []fleet.LeftoverRelease, volumes []fleet.RetainedVolume, isComplete bool) {
 	for _, name := range r.records.Bundles(removal.IsLeftover) {
 		found := r.records.Get(name)
 		release := fleet.LeftoverRelease{
@@ -56,7 +59,7 @@ func (r *Reconciler) Leftovers() (releases []fleet.LeftoverRelease, volumes []fl
 	}
 	r.leftovers.mu.Lock()
 	defer r.leftovers.mu.Unlock()
-	return releases, r.leftovers.volumes
+	return releases, r.leftovers.volumes, r.leftovers.hasListed
 }
 
 // RequestPrune receives names.PruneAnnotation with every heartbeat.

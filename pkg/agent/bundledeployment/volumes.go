@@ -98,8 +98,9 @@ func (e *volumeExpirer) expireVolumes(ctx context.Context) time.Duration {
 	slices.SortStableFunc(listed, func(a, b fleet.RetainedVolume) int { return a.Deadline.Compare(b.Deadline.Time) })
 	listed = slices.Concat(e.refusedRequests(), listed, stranded, config) // the status has room for only some, and the last lose no data
 	e.leftovers.mu.Lock()
-	changed := !slices.Equal(e.leftovers.volumes, listed)
+	changed := !e.leftovers.hasListed || !slices.Equal(e.leftovers.volumes, listed)
 	e.leftovers.volumes = listed
+	e.leftovers.hasListed = true
 	e.leftovers.mu.Unlock()
 	if changed {
 		e.LeftoversChanged()

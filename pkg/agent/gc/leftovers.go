@@ -38,7 +38,7 @@ type Leftovers struct {
 	Deployer Deployer
 	Bundles  Bundles
 	// Recorded returns the leftovers that the reconciler tracks and prunes itself. It may be nil.
-	Recorded func() ([]fleet.LeftoverRelease, []fleet.RetainedVolume)
+	Recorded func() (releases []fleet.LeftoverRelease, volumes []fleet.RetainedVolume, isComplete bool)
 	// Wake starts a garbage collection, and Changed a status report. Neither may block.
 	Wake, Changed func()
 
@@ -74,7 +74,7 @@ func (l *Leftovers) beginList() {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	recorded, _ := l.Recorded()
+	recorded, _, _ := l.Recorded()
 	l.unrecorded = sets.KeySet(l.lastRecorded).Difference(releaseKeys(recorded))
 }
 
@@ -86,7 +86,10 @@ func (l *Leftovers) Status() *fleet.AgentLeftovers {
 	if l.Recorded == nil || !l.synced {
 		return found
 	}
-	releases, volumes := l.Recorded()
+	releases, volumes, isComplete := l.Recorded()
+	if !isComplete {
+		return nil // a waiting prune command would take its volumes for deleted
+	}
 	recorded := releaseKeys(releases)
 	if l.lastRecorded == nil {
 		l.lastRecorded = map[string]fleet.LeftoverRelease{}
@@ -133,7 +136,7 @@ func (l *Leftovers) missingFrom(releases []helmdeployer.Deployed) (bundles []str
 	if l.Recorded == nil {
 		return nil
 	}
-	recorded, _ := l.Recorded()
+	recorded, _, _ := l.Recorded()
 	for _, leftover := range recorded {
 		if !slices.ContainsFunc(releases, func(r helmdeployer.Deployed) bool { return r.BundleID == leftover.Bundle }) {
 			bundles = append(bundles, leftover.Bundle)
@@ -219,7 +222,7 @@ func (l *Leftovers) publish(leftovers []helmdeployer.Leftover) {
 		changed = changed || isStillInstalled // it is now reported with another ID
 	}
 	if !l.synced && l.Recorded != nil {
-		releases, volumes := l.Recorded()
+		releases, volumes, _ := l.Recorded()
 		changed = changed || len(releases)+len(volumes) > 0
 	}
 	if l.status, l.synced = status, true; changed {

@@ -58,7 +58,7 @@ func TestRecordedLeftoverKeepsItsIDUntilTheNextList(t *testing.T) {
 			recorded := []fleet.LeftoverRelease{{ID: "recorded", Namespace: "shop", Name: "app"}}
 			var isWoken, isChanged bool
 			l := &Leftovers{
-				Recorded: func() ([]fleet.LeftoverRelease, []fleet.RetainedVolume) { return recorded, nil },
+				Recorded: func() ([]fleet.LeftoverRelease, []fleet.RetainedVolume, bool) { return recorded, nil, true },
 				Wake:     func() { isWoken = true },
 				Changed:  func() { isChanged = true },
 				request:  "recorded",
@@ -89,7 +89,7 @@ func TestCollectionListsAReleaseThatHasLostItsRecord(t *testing.T) {
 	bundles := &countedPrunes{}
 	l := &Leftovers{
 		Deployer: allLeftovers{}, Bundles: bundles, Wake: func() {}, Changed: func() {},
-		Recorded: func() ([]fleet.LeftoverRelease, []fleet.RetainedVolume) { return recorded, nil },
+		Recorded: func() ([]fleet.LeftoverRelease, []fleet.RetainedVolume, bool) { return recorded, nil, true },
 	}
 	installed := []helmdeployer.Deployed{{Name: "app"}}
 	c := Config{
@@ -103,4 +103,24 @@ func TestCollectionListsAReleaseThatHasLostItsRecord(t *testing.T) {
 	require.NoError(t, c.once(t.Context()))
 	require.Len(t, l.Status().Releases, 1)
 	assert.Equal(t, "id-app", l.Status().Releases[0].ID)
+}
+
+func TestRestartedAgentReportsNoLeftoversUntilItHasListedItsVolumes(t *testing.T) {
+	var volumes []fleet.RetainedVolume
+	hasListed := false
+	bundles := &countedPrunes{}
+	l := &Leftovers{
+		Deployer: allLeftovers{}, Bundles: bundles, Wake: func() {}, Changed: func() {},
+		Recorded: func() ([]fleet.LeftoverRelease, []fleet.RetainedVolume, bool) { return nil, volumes, hasListed },
+	}
+	c := Config{
+		Leftovers: l, Unknown: bundles.Unknown, Look: func(...string) {},
+		List: func(context.Context) ([]helmdeployer.Deployed, error) { return nil, nil },
+	}
+	l.Request("data")
+	require.NoError(t, c.once(t.Context()))
+	assert.Nil(t, l.Status(), "an empty list would mean that the volume was deleted")
+
+	volumes, hasListed = []fleet.RetainedVolume{{ID: "data"}}, true
+	assert.Equal(t, volumes, l.Status().Volumes)
 }
