@@ -21,6 +21,9 @@ import (
 	"github.com/rancher/fleet/pkg/rollout/restorepause"
 )
 
+// TokenKey has the API token in a Secret.
+const TokenKey = "token"
+
 // Record is the part of the ConfigMap for one Secret. The ConfigMap has a key for each workspace, with lines of the form "SECRET ORIGIN".
 type Record struct {
 	ConfigMaps                         core.ConfigMapController
@@ -30,19 +33,15 @@ type Record struct {
 	// Field is the one in which a user can name a Secret instead.
 	Field string
 
-	// key is set if the origins are those of one key of the Secret. Its lines start with "SECRET/KEY".
+	// key is set if new origins are only for one key of the Secret. Their lines start with "SECRET/KEY".
 	key string
 }
 
-// OfKey returns the record for a credential that may be for another server than the rest of the Secret. A server that accepts it
-// must not get the rest. If the Secret has origins first, they apply to the key too.
-func (r Record) OfKey(key string) Record {
-	own := r
-	own.key = key
-	if len(own.cached()) == 0 && len(r.cached()) > 0 {
-		return r
-	}
-	return own
+// OfToken returns the record for the Secret's API token, which may be for another server than its password. The token goes to the
+// origins of both, but a server that accepts it does not get the password.
+func (r Record) OfToken() Record {
+	r.key = TokenKey
+	return r
 }
 
 func (r Record) name() string { return path.Join(r.Secret, r.key) }
@@ -145,7 +144,7 @@ func (r Record) originsIn(stored *corev1.ConfigMap) (origins []string) {
 		return nil
 	}
 	for line := range strings.Lines(stored.Data[r.Workspace]) {
-		if fields := strings.Fields(line); len(fields) > 1 && fields[0] == r.name() {
+		if fields := strings.Fields(line); len(fields) > 1 && (fields[0] == r.Secret || fields[0] == r.name()) {
 			origins = append(origins, fields[1:]...)
 		}
 	}

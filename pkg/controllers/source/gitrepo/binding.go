@@ -20,9 +20,13 @@ type binding struct {
 }
 
 func (h *handler) bindingOf(workspace, secret string) git.Binding {
-	return binding{repos: h.GitRepos, Record: origins.Record{
+	return binding{repos: h.GitRepos, Record: h.originsOf(workspace, secret)}
+}
+
+func (h *handler) originsOf(workspace, secret string) origins.Record {
+	return origins.Record{
 		ConfigMaps: h.ConfigMaps, Leases: h.Leases, SystemNamespace: h.SystemNamespace, Workspace: workspace, Secret: secret, Field: "spec.clientSecretName",
-	}}
+	}
 }
 
 func (b binding) Check(origin string, isDemanded bool) error {
@@ -64,18 +68,23 @@ func inheritsOrigin(repo *fleet.GitRepo, origin string) bool {
 
 // inheritStatusOrigin records a server that has accepted commit statuses with the default Secret. If the repository is public, its
 // download does not show that the Secret is needed.
-func inheritStatusOrigin(repo *fleet.GitRepo, remote git.Remote) error {
-	origin, spec, posted := remote.Origin(), repo.Spec.CommitStatus, repo.Status.CommitStatus
-	usesDefaultSecret := remote.Binding != nil && spec != nil && spec.SecretRef == nil
+func (h *handler) inheritStatusOrigin(repo *fleet.GitRepo, s source) error {
+	record := h.originsOf(repo.Namespace, s.defaultSecret)
+	if s.defaultTokenSecret != "" {
+		record = h.originsOf(repo.Namespace, s.defaultTokenSecret).OfToken()
+	}
+	origin, spec, posted := s.remote.Origin(), repo.Spec.CommitStatus, repo.Status.CommitStatus
+	usesDefaultSecret := record.Secret != "" && spec != nil && spec.SecretRef == nil
 	wasAccepted := posted != nil && posted.Posts > 0
 	if !usesDefaultSecret || !wasAccepted {
 		return nil
 	}
-	isOriginOfAPI := spec.Address == "" || git.Remote{URL: spec.Address + "/statuses"}.Origin() == origin
+	api := git.Remote{URL: spec.Address + "/statuses"}.Origin()
+	isOriginOfAPI := spec.Address == "" || api == origin || api == strings.Replace(origin, "://", "://api.", 1)
 	if !isOriginOfAPI || !strings.HasPrefix(origin, "https:") || !inheritsOrigin(repo, origin) {
 		return nil
 	}
-	return remote.Binding.Add(origin)
+	return record.Add(origin, true)
 }
 
 // editedPrefix replaces the prefix of status.syncedInputs if the spec changes before the comparison has ended. spec.repo may then

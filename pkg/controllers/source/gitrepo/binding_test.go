@@ -2,6 +2,7 @@ package gitrepo
 
 import (
 	"errors"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -92,6 +93,7 @@ func TestCommitStatusesOfAPublicRepositoryKeepTheirOrigin(t *testing.T) {
 		"with its own Secret":          {func(r *fleet.GitRepo) { r.Spec.CommitStatus.SecretRef = &fleet.SecretReference{Name: "api"} }, false},
 		"posted to another address":    {func(r *fleet.GitRepo) { r.Spec.CommitStatus.Address = "https://git.example:8443" }, false},
 		"posted to its own address":    {func(r *fleet.GitRepo) { r.Spec.CommitStatus.Address = "https://git.example" }, true},
+		"posted to its API host":       {func(r *fleet.GitRepo) { r.Spec.CommitStatus.Address = "https://api.git.example" }, true},
 		"turned off":                   {func(r *fleet.GitRepo) { r.Spec.CommitStatus = nil }, false},
 		"edited since":                 {func(r *fleet.GitRepo) { r.Generation++ }, false},
 		"synced by this release":       {func(r *fleet.GitRepo) { r.Status.SyncedInputs = comparedPrefix }, false},
@@ -99,14 +101,21 @@ func TestCommitStatusesOfAPublicRepositoryKeepTheirOrigin(t *testing.T) {
 		repo := syncedRepo()
 		repo.Spec.CommitStatus, repo.Status.CommitStatus = &fleet.CommitStatusSpec{}, &fleet.PostedCommitStatus{Posts: 1}
 		test.change(repo)
-		repos := controllertest.New[*fleet.GitRepo, *fleet.GitRepoList]("fleet.cattle.io", "gitrepos")
-		repos.Add(repo.DeepCopy())
-		configMaps := controllertest.New[*corev1.ConfigMap, *corev1.ConfigMapList]("", "configmaps")
-		h := &handler{Deps: Deps{GitRepos: repos, ConfigMaps: configMaps, SystemNamespace: "system"}}
-		b := h.bindingOf("ws", "gitcredential")
-		require.NoError(t, b.Add(otherOrigin), name)
-		require.NoError(t, inheritStatusOrigin(repo, git.Remote{URL: repo.Spec.Repo, Binding: b}), name)
-		assert.Equal(t, test.want, b.Has(gitOrigin), name)
+		for _, keys := range [][]string{{"password"}, {"token"}, {"password", "token"}} {
+			env := withSecrets(nil)
+			secret := &corev1.Secret{Data: map[string][]byte{}}
+			for _, key := range keys {
+				secret.Data[key] = []byte("x")
+			}
+			env.secret = func(name string) *corev1.Secret { return map[string]*corev1.Secret{"gitcredential": secret}[name] }
+			configMaps := controllertest.New[*corev1.ConfigMap, *corev1.ConfigMapList]("", "configmaps")
+			h := &handler{Deps: Deps{ConfigMaps: configMaps, SystemNamespace: "system"}}
+			record := h.originsOf(repo.Namespace, "gitcredential")
+			require.NoError(t, record.Add(otherOrigin, false), name)
+			require.NoError(t, h.inheritStatusOrigin(repo, env.resolve(repo)), name)
+			assert.Equal(t, test.want, record.OfToken().Has(gitOrigin), "%s, with %s", name, keys)
+			assert.Equal(t, test.want && !slices.Contains(keys, "token"), record.Has(gitOrigin), "the password: %s, with %s", name, keys)
+		}
 	}
 }
 

@@ -124,7 +124,7 @@ func (h *handler) startComparison(in *input, failures int, lastErr error) *compa
 // compare tries status.commit first, because our Bundles keep their commit label while they do not change. The label decides
 // if the last sync did not finish, or did not produce the Bundle. Only a complete sync shows that a missing Bundle is a difference.
 func (h *handler) compare(ctx context.Context, repo *fleet.GitRepo, source source, complete bool) (holds, added map[string]string, _ error) {
-	if err := inheritStatusOrigin(repo, source.remote); err != nil {
+	if err := h.inheritStatusOrigin(repo, source); err != nil {
 		return nil, nil, err
 	}
 	bundles, err := h.listBundles(repo)

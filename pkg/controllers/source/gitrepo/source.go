@@ -24,6 +24,7 @@ import (
 	"github.com/rancher/fleet/pkg/rollout/resync"
 	"github.com/rancher/fleet/pkg/source/bundlereader"
 	"github.com/rancher/fleet/pkg/source/git"
+	"github.com/rancher/fleet/pkg/source/origins"
 )
 
 // Keys of Secrets.
@@ -39,6 +40,8 @@ type source struct {
 	options bundlereader.Options
 	// defaultSecret names the Secret with the remote's password or GitHub App, unless the GitRepo itself does.
 	defaultSecret string
+	// defaultTokenSecret is the same for the token of commit statuses.
+	defaultTokenSecret string
 	// digest changes whenever the Bundles must be rebuilt although the commit is the same.
 	digest string
 	// verifier is nil unless commits must be signed.
@@ -93,8 +96,14 @@ func (e environment) resolve(original *fleet.GitRepo) source {
 	}
 	var remoteErr error
 	s.remote, remoteErr = e.remote(spec)
-	if original.Spec.ClientSecretName == "" && s.remote.Username+s.remote.Password+s.remote.GitHubApp.ID != "" {
-		s.defaultSecret = cmp.Or(spec.ClientSecretName, names.DefaultGitSecret)
+	if original.Spec.ClientSecretName == "" {
+		name := cmp.Or(spec.ClientSecretName, names.DefaultGitSecret)
+		if s.remote.Username+s.remote.Password+s.remote.GitHubApp.ID != "" {
+			s.defaultSecret = name
+		}
+		if len(e.data(name)[origins.TokenKey]) > 0 {
+			s.defaultTokenSecret = name
+		}
 	}
 	s.rejected = cmp.Or(
 		problemOf(policy.ReasonViolation, violation),

@@ -373,13 +373,17 @@ func TestATokenBesideAPasswordHasItsOwnOrigin(t *testing.T) {
 	f.deploy("c2", "r")
 	assert.Len(t, f.pass(10), 1)
 
+	f.secrets.Add(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "gitcredential"}, Data: map[string][]byte{"token": []byte("T")}})
+	f.deploy("c3", "r")
+	assert.Len(t, f.pass(10), 1, "the password was removed")
+
 	repo := f.repos.Live("ns", "app")
 	repo.Spec.Repo = strings.Replace(repo.Spec.Repo, "127.0.0.1", "localhost", 1)
 	repo.Spec.CommitStatus.Address = strings.Replace(repo.Spec.CommitStatus.Address, "127.0.0.1", "localhost", 1)
 	f.repos.Add(repo)
-	f.deploy("c3", "r")
+	f.deploy("c4", "r")
 	assert.Empty(t, f.pass(10))
-	assert.Contains(t, f.repos.Live("ns", "app").Status.CommitStatus.Error, "because it is for "+origin+": name a Secret")
+	assert.Contains(t, f.repos.Live("ns", "app").Status.CommitStatus.Error, "because it is for "+origin+" and "+other+": name a Secret")
 }
 
 func TestATokenBesideAPasswordFollowsTheOriginsOfASync(t *testing.T) {

@@ -233,8 +233,8 @@ func (h *handler) originsOf(workspace string, to host) origins.Record {
 		ConfigMaps: h.ConfigMaps, Leases: h.Leases, SystemNamespace: h.SystemNamespace, Workspace: workspace, Secret: to.defaultSecret,
 		Field: "spec.commitStatus.secretRef",
 	}
-	if to.hasOtherCredentials {
-		return record.OfKey("token")
+	if to.usesToken {
+		return record.OfToken()
 	}
 	return record
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/rancher/fleet/pkg/common/httptransport"
 	"github.com/rancher/fleet/pkg/common/names"
 	"github.com/rancher/fleet/pkg/source/git"
+	"github.com/rancher/fleet/pkg/source/origins"
 )
 
 const (
@@ -47,8 +48,8 @@ type host struct {
 	remote git.Remote
 	// defaultSecret is set if the credentials are from a Secret that the GitRepo does not name. origin is the one that they must be for.
 	defaultSecret, origin string
-	// hasOtherCredentials is set if that Secret has a token for the API and also a password for Git, which may be for another server.
-	hasOtherCredentials bool
+	// usesToken is set if that Secret has a token for the API, which takes the place of its password.
+	usesToken bool
 }
 
 // resolve applies the defaults and the Policies to spec.commitStatus. secret returns nil for one that does not exist.
@@ -89,9 +90,9 @@ func resolve(original fleet.GitRepoSpec, rules policy.Rules, secret func(name st
 	}
 	if original.ClientSecretName == "" && spec.CommitStatus.SecretRef == nil {
 		name := cmp.Or(spec.ClientSecretName, names.DefaultGitSecret)
-		hasToken, hasPassword := hasAnyKey(secret(name), "token"), hasAnyKey(secret(name), "github_app_id", corev1.BasicAuthUsernameKey, corev1.BasicAuthPasswordKey)
+		hasToken, hasPassword := hasAnyKey(secret(name), origins.TokenKey), hasAnyKey(secret(name), "github_app_id", corev1.BasicAuthUsernameKey, corev1.BasicAuthPasswordKey)
 		if hasToken || hasPassword {
-			h.defaultSecret, h.origin, h.hasOtherCredentials = name, originOf(api, repo), hasToken && hasPassword
+			h.defaultSecret, h.origin, h.usesToken = name, originOf(api, repo), hasToken
 		}
 	}
 	return h, h.setCredentials(spec, repo.User, rules, secret)
@@ -185,8 +186,8 @@ func (h *host) setCredentials(spec fleet.GitRepoSpec, inURL *url.Userinfo, rules
 		password, _ = inURL.Password()
 	}
 	switch r := &h.remote; {
-	case text("token") != "":
-		r.Password = strings.TrimSpace(text("token"))
+	case text(origins.TokenKey) != "":
+		r.Password = strings.TrimSpace(text(origins.TokenKey))
 	case text("github_app_id") != "" && h.provider == github:
 		r.GitHubApp = git.GitHubApp{ID: text("github_app_id"), InstallationID: text("github_app_installation_id"), PrivateKey: text("github_app_private_key")}
 	case password != "":
