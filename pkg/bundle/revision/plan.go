@@ -231,6 +231,7 @@ func (t Timeline) ToGood(at int) ([]Step, error) {
 		}
 		good := LastGood(s.History.Entries, s.To.Revision)
 		if good == nil {
+			steps[i].Notes = append(s.Notes, fmt.Sprintf("its revision %d was still waiting for a Job when it was replaced, and no earlier one is good", s.To.Revision))
 			continue
 		}
 		step, _ := s.History.To(good.Revision) // it is in the history

@@ -131,7 +131,7 @@ func (c *Client) observeForeignObjects(s *step) error {
 	if len(objects) == 0 {
 		return cmp.Or(doubt, cmp.Or(errs...))
 	}
-	s.facts.protectedContent = objects[0].String() + ", which was created with kubectl, or after the Namespace was retained"
+	s.facts.protectedContent = objects[0].String() + ", which was created or applied with kubectl, or created after the Namespace was retained"
 	return nil
 }
 
