@@ -49,6 +49,9 @@ func (p *planner) revisionBehindGate(c *cluster) (int64, outcome) {
 		return p.lastAdmitted(c), getsRevision
 	}
 	own := p.revisionOf(bd)
+	if p.History.hasLost(own, bd) {
+		return 0, getsRevision // the candidate may have that number now
+	}
 	isRejected := p.History.Rollback.To > 0 && own > 0 && own == p.History.Current()
 	switch {
 	case bdstatus.Held(bd):

@@ -8,14 +8,15 @@ import (
 	"slices"
 
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
+	"github.com/rancher/fleet/pkg/bundle/handoff"
 	"github.com/rancher/fleet/pkg/status/bdstatus"
 )
 
 // StateSkipped replaces Passed for a stage without a cluster that has run the version.
 const StateSkipped fleet.StageState = "Skipped"
 
-// isEverywhere reports whether the version was released without a record, as by an earlier release of the hub, to all clusters with
-// a BundleDeployment. Its rollout is over then, and a broken canary must not keep it from the clusters that join.
+// isEverywhere reports whether the version was released without a record, as by an earlier release of the hub, and no cluster has
+// another. Its rollout is over then, and a broken canary must not keep it from the clusters that join.
 func (e *evaluation) isEverywhere() bool {
 	// After an unfinished rollout, a new version may be the same broken one for the canary, and the first for the other clusters.
 	if e.Record != nil || e.Previous != nil && (e.Previous.Version == e.Version || !e.Previous.Finished) {
@@ -24,14 +25,20 @@ func (e *evaluation) isEverywhere() bool {
 	isReleased := false
 	for _, s := range e.stages {
 		for _, c := range s.members {
-			// A first version that is only staged may have been held back, in a rollout whose record a restore has lost.
-			if !c.released && c.Deployment != nil {
+			if !c.released && c.Deployment != nil && (c.Deployment.Spec.DeploymentID != "" || e.isOfEarlierBundle(c.Deployment)) {
 				return false
 			}
 			isReleased = isReleased || c.released
 		}
 	}
 	return isReleased
+}
+
+// isOfEarlierBundle reports whether the Bundle was recreated since, as after a restore has pruned it. The record that was lost with
+// it may have held the version back from that cluster.
+func (e *evaluation) isOfEarlierBundle(bd *fleet.BundleDeployment) bool {
+	source, ok := handoff.SourceOf(bd)
+	return ok && source.BundleUID != e.Bundle.UID
 }
 
 // isAway reports whether all clusters of a stage, if it has any, are offline or paused. One that is reconnecting is about to report.

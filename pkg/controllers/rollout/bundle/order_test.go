@@ -75,7 +75,7 @@ func TestListedPartitionsWaitForEachOther(t *testing.T) {
 			l.settle()
 			l.expect("v2 v2 v2")
 		},
-		"a site that an earlier release has left out runs the last good version until the canary is ready": func(l *lab) {
+		"a site that was paused during a rollout of an earlier release does not wait for a broken canary": func(l *lab) {
 			l.agent("canary").broken = true
 			l.push("v2", "")
 			l.join("prod2")
@@ -84,10 +84,6 @@ func TestListedPartitionsWaitForEachOther(t *testing.T) {
 			l.push("v2", ungated)
 			require.Empty(l.t, l.released(l.deployment("prod2")))
 			l.editCluster("prod2", func(c *fleet.Cluster) { c.Spec.Paused = false })
-			l.settle()
-			l.expect("v2 v2 v1")
-			assert.Contains(l.t, l.readyMessage(), "later partitions wait for each of its clusters that is not offline or paused")
-			l.agent("canary").broken = false
 			l.settle()
 			l.expect("v2 v2 v2")
 		},
@@ -170,6 +166,33 @@ func TestLimitsOverrideTheOrderOfPartitions(t *testing.T) {
 		tests[strategy] = func(l *lab) {
 			l.push("bad", strategy)
 			l.expect("bad bad")
+		}
+	}
+	runRules(t, tests)
+}
+
+func TestABundleThatWasRecreatedWithoutItsHistoryKeepsItsGates(t *testing.T) {
+	tests := map[string]func(*lab){}
+	for _, strategy := range []string{ungated, withSoak, withApproval} {
+		tests[strategy] = func(l *lab) {
+			l.push("bad", strategy)
+			l.bundles.Remove(workspace, app)
+			for _, rev := range listAll(l.t, l.revisions) {
+				l.revisions.Remove(workspace, rev.Name)
+			}
+			l.restart()
+			l.sync()
+			l.settle()
+			require.Len(l.t, l.status().History, 1, "its number is that of the version in production")
+			l.expect("bad v1")
+
+			l.push("v2", strategy)
+			l.wait(time.Hour)
+			if strategy == withApproval {
+				l.expect("v2 v1")
+				l.approveProd()
+			}
+			l.expect("v2 v2")
 		}
 	}
 	runRules(t, tests)
