@@ -27,7 +27,9 @@ func (p *planner) progress() revision.Progress {
 				progress.Failed = true
 			}
 			if running != t.DeploymentID || running == "" {
-				number = revision.Of(bd, running, p.History.Revisions)
+				if number = revision.Of(bd, running, p.History.Revisions); p.History.hasLost(number, bd) {
+					number = 0
+				}
 			}
 			progress.Clusters[number]++
 			if state.ReadyOn(running) && !bd.Spec.Paused {

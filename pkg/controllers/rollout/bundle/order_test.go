@@ -185,6 +185,7 @@ func TestABundleThatWasRecreatedWithoutItsHistoryKeepsItsGates(t *testing.T) {
 			l.settle()
 			require.Len(l.t, l.status().History, 1, "its number is that of the version in production")
 			l.expect("bad v1")
+			assert.Equal(l.t, 1, l.status().History[0].Clusters)
 
 			l.push("v2", strategy)
 			l.wait(time.Hour)
