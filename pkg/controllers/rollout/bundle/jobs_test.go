@@ -227,6 +227,9 @@ func TestRollbackOfACommitWhoseDependentsWaitedForAJob(t *testing.T) {
 			steps, err := timeline.ToGood(at)
 			require.NoError(t, err)
 			for _, step := range steps {
+				if step.Bundle == dependent && test.addsDependents {
+					assert.Contains(t, step.Notes, "its revision 1 was still waiting for a Job when it was replaced, and no earlier one is good")
+				}
 				if b := step.History.Bundle; step.Action == revision.RollBack {
 					metav1.SetMetaDataAnnotation(&b.ObjectMeta, revision.RollbackAnnotation, step.Annotation(b).String())
 					l.bundles.Add(b)
