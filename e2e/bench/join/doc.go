@@ -40,8 +40,8 @@
 //     rates. The gateway shares the machine's cores. A baseline is measured only directly. The results are stored as gateway.
 //
 //   - --proof declares the Clusters before the joins, and repeats each run on a new hub where each Cluster has its own issuer and ES256 key.
-//     It reports the ratio of the two medians. The hub has read all keys, and each agent has its proof, before the joins start. The results
-//     are stored as proof.
+//     It reports the ratio of the two medians. The hub has read all keys, and each agent has its proof, before the joins start. Both
+//     runs also wait until Kubernetes' garbage collector watches Fleet's kinds. The results are stored as proof.
 //
 //   - --trace prints the steps and every request of the median join, which the JSON file also has.
 //

@@ -3,6 +3,7 @@ package join
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -10,12 +11,24 @@ import (
 	"k8s.io/client-go/metadata"
 
 	"github.com/rancher/fleet/e2e/bench"
+	"github.com/rancher/fleet/e2e/count"
 	"github.com/rancher/fleet/e2e/stage"
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/common/names"
 )
 
 var secrets = schema.GroupVersionResource{Version: "v1", Resource: "secrets"}
+
+// awaitGarbageCollector waits until Kubernetes' garbage collector watches Fleet's kinds. It discovers new CRDs every 30 seconds.
+// Otherwise a run that takes longer to set up would pay for that start, and for more watch events, while the other would not.
+func awaitGarbageCollector(ctx context.Context, record *bench.Record) error {
+	return stage.AwaitEvery(ctx, bench.BetweenLooks, "the garbage collector to watch Clusters", func(context.Context) (bool, string, error) {
+		_, err := record.Read()
+		return slices.ContainsFunc(record.Entries, func(e count.Entry) bool {
+			return e.UserAgent == "kube-controller-manager" && e.Verb == "watch" && e.Resource == stage.Clusters.Resource
+		}), "", err
+	})
+}
 
 // awaitComplete waits until all clusters of the workspace are registered, every credential Secret is gone, and every
 // agent bundle is there.

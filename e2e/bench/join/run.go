@@ -136,6 +136,12 @@ func orderOf(values map[string]any) (order, error) {
 
 func measureOn(ctx context.Context, h *bench.Hub, o order, options Options) (Run, error) {
 	m := measurement{hub: h, order: o, record: bench.NewRecord(h, isHubWrite)}
+	if o.declared != nil {
+		options.Hub.Tell("waiting for the garbage collector to start")
+		if err := awaitGarbageCollector(ctx, m.record); err != nil {
+			return Run{}, err
+		}
+	}
 	options.Hub.Tell("%d warm-up joins", warmUps)
 	if err := m.warmUp(ctx); err != nil {
 		return Run{}, err
