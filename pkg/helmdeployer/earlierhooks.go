@@ -47,8 +47,12 @@ func (op *operation) examineHooks(events []release.HookEvent, takesOwnership boo
 // checkHookName refuses a hook that has the name of a user's object, which Helm would delete to make room for it. The guard
 // protects the objects of releases.
 func (op *operation) checkHookName(info *resource.Info, live metav1.Object) error {
-	_, owner := cluster.Owner(live)
-	if owner != "" || live.GetAnnotations()[release.HookAnnotation] != "" || belongsToNobody(liveID(info), live) {
+	namespace, owner := cluster.Owner(live)
+	isOurs := namespace == op.owner.Namespace && owner == op.owner.Name
+	if owner != "" && !isOurs {
+		return cluster.RetainedSecretError(live) // no hook has run yet, so the retry after its deletion comes sooner
+	}
+	if isOurs || live.GetAnnotations()[release.HookAnnotation] != "" || belongsToNobody(liveID(info), live) {
 		return nil
 	}
 	return op.objectConflict(liveID(info), Owner{})

@@ -151,6 +151,9 @@ func (c *Client) update(info *resource.Info, previous []*unstructured.Unstructur
 	case irreplaceable[idOf(info).GroupKind]:
 		return failed("applying", info, err)
 	}
+	if retained := c.explainRetainedSecret(info, err); retained != nil {
+		return retained
+	}
 	return fmt.Errorf("%w; set helm.force (for drift, correctDrift.force) to delete and recreate it", failed("applying", info, err))
 }
 

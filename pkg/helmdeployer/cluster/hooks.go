@@ -99,6 +99,9 @@ func (c *Client) updateHook(info *resource.Info, exists error) error {
 	if recreate || runsOnce(info) && isImmutable(err) {
 		return c.replace(info, desired, exists)
 	}
+	if retained := c.explainRetainedSecret(info, err); retained != nil {
+		return retained
+	}
 	if apierrors.IsAlreadyExists(err) {
 		return failed("creating", info, err)
 	}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"path"
@@ -38,6 +39,33 @@ func retainedVolumeError(info *resource.Info, rejection error) error {
 	cause := fmt.Sprintf("%s is retained from an earlier deployment, and cannot be changed: declare it as it was; or, %s",
 		describe(info), pruneAdvice(path.Join(info.Namespace, info.Name)))
 	return shortcause.With(fmt.Errorf("%w; %s", shorten(rejection), cause), cause) // a message that is too long keeps its end
+}
+
+// RetainedSecretError explains why a Secret that is retained with claims blocks another with its name. It returns nil for any
+// other object. The prune command would not help, because it deletes nothing that a bundle declares.
+func RetainedSecretError(live metav1.Object) error {
+	claims := retainedFor(live)
+	if !isRetained(live) || len(claims) == 0 {
+		return nil
+	}
+	cause := fmt.Sprintf("Secret %[1]s/%[2]s is retained with claim %[3]s: give the new Secret another name; or, if you accept that the claim's data "+
+		"may be unreadable without the old one, run `kubectl -n %[1]s delete secret %[2]s` on the cluster", live.GetNamespace(), live.GetName(), joinFirst(claims))
+	return shortcause.With(errors.New(cause), cause)
+}
+
+// explainRetainedSecret returns nil unless a Secret was rejected because a retained one has its name.
+func (c *Client) explainRetainedSecret(info *resource.Info, rejection error) error {
+	if !isSecret(info) || !isImmutable(rejection) && !apierrors.IsAlreadyExists(rejection) {
+		return nil
+	}
+	live, _ := c.get(info) // the rejection is reported either way
+	if live == nil {
+		return nil
+	}
+	if retained := RetainedSecretError(live); retained != nil {
+		return fmt.Errorf("%w; %w", shorten(rejection), retained)
+	}
+	return nil
 }
 
 // CheckReservedVolumes refuses a new claim that could never bind, because its PersistentVolume is reserved for a claim that was

@@ -1,6 +1,7 @@
 package copies
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -18,6 +19,7 @@ import (
 	"github.com/rancher/fleet/pkg/bundle/deployment"
 	"github.com/rancher/fleet/pkg/bundle/handoff"
 	"github.com/rancher/fleet/pkg/common/names"
+	"github.com/rancher/fleet/pkg/helmdeployer/cluster"
 	"github.com/rancher/fleet/pkg/helmdeployer/nsorigin"
 )
 
@@ -191,8 +193,8 @@ func needsUpdate(kind string, have, want *metav1.ObjectMeta, sameData bool) (cha
 	case owner == "" && sameData:
 		return false, nil
 	case owner == "":
-		return false, fmt.Errorf("%s %s/%s exists with different data and is not a copy created by Fleet: rename one of them, or delete it",
-			kind, have.Namespace, have.Name)
+		return false, cmp.Or(cluster.RetainedSecretError(have),
+			fmt.Errorf("%s %s/%s exists with different data and is not a copy created by Fleet: rename one of them, or delete it", kind, have.Namespace, have.Name))
 	}
 	want.Labels[fleet.BundleDeploymentOwnershipLabel] = owner
 	same := sameData && equality.Semantic.DeepEqual(have.Labels, want.Labels) && equality.Semantic.DeepEqual(have.Annotations, want.Annotations)
