@@ -67,6 +67,7 @@ func (a *agent) newDelivery(ctx context.Context, upgrades *upgrade.Report) (*del
 		Access:     a.access, Namespace: a.Namespace, Workers: a.Workers, Clock: a.Clock, Metrics: a.metrics,
 		Wanted: upgrades.Want, TakenBack: upgrades.IsTakenBack, AwaitsOwnPod: gate.IsClosed, ForgetNames: deployer.ForgetNames,
 		Synced: collectGarbage.notify, Told: a.statusChanged.notify, LeftoversChanged: a.statusChanged.notify,
+		ReleaseUsed: func(namespace, name string) { d.garbage.Leftovers.NoteUse(namespace, name) },
 	})
 	d.deployer = deployer
 	d.mover = newMover(ctx, a.client, a.Namespace, deployer, d.reconciler)

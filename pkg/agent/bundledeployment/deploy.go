@@ -9,7 +9,6 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-	"github.com/rancher/fleet/pkg/agent/bundledeployment/removal"
 	"github.com/rancher/fleet/pkg/agent/helmrun"
 	"github.com/rancher/fleet/pkg/agent/metrics"
 	"github.com/rancher/fleet/pkg/agent/record"
@@ -57,7 +56,6 @@ func (r *Reconciler) deploy(ctx context.Context, o observation, d decision) resu
 	running.ValuesFromHash, running.Warnings = o.valuesFromHash, limitWarnings(release.Warnings)
 	res.record = &record.Record{Wanted: o.record.Wanted, Running: running, Health: o.record.Health}
 	r.recheckVolumes(o.name, release)
-	r.Look(r.records.Bundles(removal.IsChangedLeftover)...) // it may have taken one over
 	r.Metrics.Deployed(metrics.DeployDone, took)
 	o.log().WithField("release", release.ID).Info("Deployed")
 	for _, warning := range release.Warnings {

@@ -1,6 +1,7 @@
 package bundledeployment
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -50,6 +51,8 @@ var quick = Pace{
 
 // world is a hub, a cluster, and what the agent makes of them.
 type world struct {
+	// workspace is that of the next session. The default is fleet-default.
+	workspace string
 	*Reconciler
 	t        *testing.T
 	hub      *apitest.Server
@@ -108,10 +111,10 @@ func (w *world) attach(token string) (end func()) {
 	client, err := hub.Dial(kubeconfig, clientconfig.TLSStrict, "fleet-agent/test")
 	require.NoError(w.t, err)
 	ctx, cancel := context.WithCancel(context.Background())
-	done, reconciler := make(chan struct{}), w.Reconciler
+	done, reconciler, workspace := make(chan struct{}), w.Reconciler, cmp.Or(w.workspace, "fleet-default")
 	go func() {
 		defer close(done)
-		reconciler.Attach(ctx, Session{Hub: w.wrapHub(client), Namespace: clusterNamespace, Workspace: "fleet-default", Cluster: cluster, Now: client.Now, Refused: func() {
+		reconciler.Attach(ctx, Session{Hub: w.wrapHub(client), Namespace: clusterNamespace, Workspace: workspace, Cluster: cluster, Now: client.Now, Refused: func() {
 			select {
 			case w.refused <- struct{}{}:
 			default:

@@ -41,6 +41,9 @@ func (r *Reconciler) observeRemoval(ctx context.Context, o *observation) (err er
 	observePruneRequest(o, r.leftovers.currentRequest())
 	seen := &o.removal
 	seen.Unmanaged = !r.manages(o.record.Running.Release, o.record.Running.Agent)
+	if seen.TakenOver, err = isTakenOver(ctx, o.bundle, r.Releases); seen.TakenOver || err != nil {
+		return err
+	}
 	isConfirmedOnce := !seen.MissingSince.IsZero()
 	switch known := o.removalFacts(); {
 	case len(o.record.Terminating) > 0:

@@ -2,6 +2,7 @@ package bundledeployment
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -45,7 +46,9 @@ type rig struct {
 	leftovers *gc.Leftovers
 	retention time.Duration
 	pace      Pace
-	removals  map[string]string
+	// garbageInterval is a second if it is zero.
+	garbageInterval time.Duration
+	removals        map[string]string
 	// clock is the agent's, if it is not the real one.
 	clock clock.WithTicker
 	// tenant is set for an agent that is limited to namespaces.
@@ -183,6 +186,7 @@ func (r *rig) boot() *rig {
 
 	ctx, cancel := context.WithCancel(context.Background())
 	var reconciler *Reconciler
+	var leftovers *gc.Leftovers
 	random, wake := func() float64 { return 0.5 }, make(chan struct{}, 1)
 	collect := func() {
 		select {
@@ -194,13 +198,15 @@ func (r *rig) boot() *rig {
 	config := Config{
 		Releases: deployer, Monitor: alwaysReady{watches, within.IsLimited()}, Local: NewLocal(cfg, kubernetes.NewForConfigOrDie(cfg), agentNamespace), Namespace: agentNamespace,
 		Access: within, Workers: 4, Pace: r.pace, Clock: r.clock, Synced: collect, ForgetNames: deployer.ForgetNames,
+		ReleaseUsed: func(namespace, name string) { leftovers.NoteUse(namespace, name) },
 	}
 	reconciler = New(config)
 	r.Reconciler = reconciler
-	r.leftovers = &gc.Leftovers{Deployer: deployer, Bundles: reconciler, Recorded: reconciler.Leftovers, Wake: collect, Changed: func() {}}
+	leftovers = &gc.Leftovers{Deployer: deployer, Bundles: reconciler, Recorded: reconciler.Leftovers, Wake: collect, Changed: func() {}}
+	r.leftovers = leftovers
 	garbage := gc.Config{
 		List: deployer.List, Unknown: reconciler.Unknown, Look: reconciler.Look, Wake: wake, Leftovers: r.leftovers,
-		Interval: func(context.Context) time.Duration { return time.Second }, Clock: clock.RealClock{}, Random: random,
+		Interval: func(context.Context) time.Duration { return cmp.Or(r.garbageInterval, time.Second) }, Clock: clock.RealClock{}, Random: random,
 	}
 	var running sync.WaitGroup
 	running.Go(func() { reconciler.Run(ctx) })

@@ -3,6 +3,7 @@ package bundledeployment
 // This file hands a whole release over from a removed bundle to another that names it. handover.go does that for single objects.
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
@@ -58,8 +59,38 @@ func hasInstalled(session *connection, bundle string, release history.ID) bool {
 	return status != nil && isInstalled(*status) && releaseOf(status.Release) == release
 }
 
+// leftoverOf returns the release that a record lists as a leftover, or the zero value.
+func leftoverOf(r *record.Record) history.ID {
+	return history.ID{Namespace: r.Removal.Namespace, Name: r.Removal.Release}
+}
+
+// isTakenOver reports whether another bundle has installed a leftover's release, and the leftover has no other.
+func isTakenOver(ctx context.Context, b bundle, helm helmdeployer.Interface) (bool, error) {
+	release := leftoverOf(&b.record)
+	isInstalledBy := func(bd *fleet.BundleDeployment) bool { return hasInstalled(b.session, bd.Name, release) }
+	staysListed := release.Name != "" && !removal.AwaitsSuccessor(&b.record) // that wait ends with an uninstall
+	if !staysListed || !slices.ContainsFunc(b.session.all(), isInstalledBy) {
+		return false, nil
+	}
+	listed, err := helm.List(ctx) // a restored status names a release too
+	if err != nil {
+		return false, fmt.Errorf("releases of %s: %w", b.name, err)
+	}
+	hasOwn := slices.ContainsFunc(listed, func(r helmdeployer.Deployed) bool { return r.BundleID == b.name })
+	return !hasOwn && slices.ContainsFunc(listed, func(r helmdeployer.Deployed) bool {
+		return r.Namespace == release.Namespace && r.Name == release.Name && hasInstalled(b.session, r.BundleID, release)
+	}), nil
+}
+
 // requeueHandovers follows a reconcile. before is the record at its start.
 func (r *Reconciler) requeueHandovers(b bundle, before record.Record) {
+	if b.done&(adopt|install|upgrade) != 0 { // its release may have been a leftover
+		release := releaseFor(b.name, b.bd.Spec.Options)
+		if r.ReleaseUsed != nil {
+			r.ReleaseUsed(release.Namespace, release.Name)
+		}
+		r.Look(r.records.Bundles(func(other *record.Record) bool { return leftoverOf(other) == release })...)
+	}
 	switch {
 	case b.done&(install|upgrade|uninstall) != 0: // it may have taken a release over, or will not any more
 		r.Look(r.records.Bundles(removal.AwaitsSuccessor)...)

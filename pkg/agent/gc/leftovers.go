@@ -50,6 +50,8 @@ type Leftovers struct {
 	// synced is set once status is known.
 	synced  bool
 	bundles []string
+	// listed has the releases of the last sync, and used those that a bundle has used since the current list began.
+	listed, used sets.Set[string]
 	// last is the result of the last sync, which alone uses it.
 	last []helmdeployer.Leftover
 	// failures holds the errors of the current request by ID. Retrying would repeat hooks, so it takes a new request.
@@ -73,11 +75,11 @@ func releaseKeys(releases []fleet.LeftoverRelease) sets.Set[string] {
 
 // beginList is called before the releases for the next sync are listed.
 func (l *Leftovers) beginList() {
-	if l.Recorded == nil {
-		return
-	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.used = nil; l.Recorded == nil {
+		return
+	}
 	recorded, _, _ := l.Recorded()
 	l.unrecorded = sets.KeySet(l.lastRecorded).Difference(releaseKeys(recorded))
 }
@@ -131,6 +133,19 @@ func (l *Leftovers) Request(request string) {
 		l.request, l.failures = request, map[string]string{}
 		l.Wake()
 	} else if unknown, ok := l.Bundles.Unknown(l.bundles); ok && len(unknown) < len(l.bundles) {
+		l.Wake()
+	}
+}
+
+// NoteUse lists the releases again if a bundle may have taken one of the leftovers over.
+func (l *Leftovers) NoteUse(namespace, name string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	key := namespace + "/" + name
+	if l.used == nil {
+		l.used = sets.New[string]()
+	}
+	if l.used.Insert(key); l.listed.Has(key) {
 		l.Wake()
 	}
 }
@@ -209,9 +224,10 @@ func (l *Leftovers) publish(leftovers []helmdeployer.Leftover) {
 	if len(leftovers) > 0 || l.request != "" { // the requester must be able to tell "none" from "not listed yet"
 		status = &fleet.AgentLeftovers{Count: len(leftovers)}
 	}
-	l.bundles = nil
+	l.bundles, l.listed = nil, sets.New[string]()
 	for i, r := range leftovers {
 		l.bundles = append(l.bundles, r.BundleID)
+		l.listed.Insert(r.Namespace + "/" + r.Name)
 		if i < maxListed {
 			status.Releases = append(status.Releases, fleet.LeftoverRelease{
 				ID: r.ID, Namespace: r.Namespace, Name: r.Name, Bundle: safetext.Printable(r.BundleID, maxName),
@@ -221,6 +237,9 @@ func (l *Leftovers) publish(leftovers []helmdeployer.Leftover) {
 				status.Releases[i].Reason, status.Releases[i].SkipHooksID = fleet.LeftoverReasonUnknownToHub, r.ID+skipHooksSuffix
 			}
 		}
+	}
+	if l.listed.Intersection(l.used).Len() > 0 { // this list may be outdated already
+		l.Wake()
 	}
 	changed := !reflect.DeepEqual(status, l.status)
 	for key := range l.unrecorded {

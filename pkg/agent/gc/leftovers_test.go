@@ -142,3 +142,22 @@ func TestLeftoverInAnUnreadableNamespaceStaysListed(t *testing.T) {
 	isUnreadable = false
 	assert.Nil(t, sync())
 }
+
+func TestUseOfALeftoverStartsAnotherList(t *testing.T) {
+	wakes := 0
+	l := &Leftovers{Wake: func() { wakes++ }, Changed: func() {}}
+	listed := []helmdeployer.Leftover{{Deployed: helmdeployer.Deployed{Namespace: "shop", Name: "app"}}}
+
+	l.beginList()
+	l.NoteUse("shop", "app")
+	l.publish(listed)
+	assert.Equal(t, 1, wakes, "it was used during the list")
+
+	l.beginList()
+	l.NoteUse("shop", "other")
+	l.publish(listed)
+	assert.Equal(t, 1, wakes)
+
+	l.NoteUse("shop", "app")
+	assert.Equal(t, 2, wakes)
+}

@@ -53,6 +53,8 @@ func Decide(f Facts) Decision {
 	switch {
 	case len(f.Record.Terminating) > 0:
 		return decideTerminating(f)
+	case f.TakenOver:
+		return Decision{Action: Uninstall, Reason: WhyReleaseMissing}
 	case f.BackoffRemaining() > 0:
 		return Decision{Action: Wait, Reason: WhyBackoff, After: f.BackoffRemaining()}
 	case changedAgain:

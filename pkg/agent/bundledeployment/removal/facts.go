@@ -28,6 +28,8 @@ type Observation struct {
 	Releases []helmdeployer.Deployed
 	// ObjectsGone is set if a leftover has neither Secrets nor objects, as after helm uninstall.
 	ObjectsGone bool
+	// TakenOver is set if another bundle has installed the only release of a leftover.
+	TakenOver bool
 	// Unmanaged is set if the namespace of the recorded release has left the list of a limited agent.
 	Unmanaged bool
 	// Unreadable is set if such an agent could not list the releases in that namespace, so that Releases proves nothing.
