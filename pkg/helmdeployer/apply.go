@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"helm.sh/helm/v3/pkg/release"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/rancher/fleet/pkg/helmdeployer/cluster"
 	"github.com/rancher/fleet/pkg/helmdeployer/helmaction"
@@ -62,13 +63,17 @@ func (op *operation) act(chosen decision, unlock func()) (deployed *release.Rele
 	return deployed, nil
 }
 
-// excludeFromPruning protects the objects that became hooks or whose file is now skipped.
+// excludeFromPruning protects the objects that became hooks or whose file is now skipped, or with KeepDropped all that are dropped.
 func (op *operation) excludeFromPruning() error {
 	if op.state.isNew() {
 		return nil
 	}
+	protected := op.rendered.Retained
+	if op.job.KeepDropped {
+		protected = op.droppedFrom
+	}
 	for _, revision := range slices.Compact(append(slices.Clone(op.state.failed), op.state.last, op.state.base())) {
-		objects, err := op.rendered.Retained(revision.Manifest)
+		objects, err := protected(revision.Manifest)
 		if err != nil {
 			return err
 		}
@@ -79,6 +84,13 @@ func (op *operation) excludeFromPruning() error {
 		op.client.Retain(infos...)
 	}
 	return nil
+}
+
+// droppedFrom returns the objects of an earlier manifest that the bundle no longer declares.
+func (op *operation) droppedFrom(manifest string) ([]*unstructured.Unstructured, error) {
+	before, err := op.d.objectsOf(manifest, op.owner.Namespace)
+	declared := byID(op.rendered.Objects)
+	return slices.DeleteFunc(before, func(object *unstructured.Unstructured) bool { return declared[cluster.IDOf(object)] != nil }), err
 }
 
 func (op *operation) install() (*release.Release, error) {

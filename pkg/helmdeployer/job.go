@@ -58,6 +58,8 @@ type Job struct {
 	Agent bool
 	// RefusePruning makes Deploy return ErrWouldPrune instead of starting an upgrade that drops objects.
 	RefusePruning bool
+	// KeepDropped leaves the objects that the upgrade drops, because they were deployed for a bundle that was deleted with keepResources.
+	KeepDropped bool
 	// SkipUnchanged makes Deploy create no revision if the deployed one is signed and equals the Job. That is always the
 	// case for a release with another Origin.
 	SkipUnchanged bool

@@ -29,6 +29,8 @@ import (
 type adoption struct {
 	// deleted is set if the recorded BundleDeployment was deleted, rather than lost in a restore.
 	deleted bool
+	// keepResources is set if the hub has recorded that option with the deletion.
+	keepResources bool
 	// removal is the hub's decision to delete it, if there is one.
 	removal hubdecision.Decision
 	// overtaken is set if the previously wanted version was partly applied.
@@ -95,7 +97,7 @@ func (r *Reconciler) observeAdoption(ctx context.Context, o *observation) error 
 // observeRecordedRelease finds out what has happened to the release since the record was written.
 func (r *Reconciler) observeRecordedRelease(ctx context.Context, o *observation) (err error) {
 	last := o.record
-	o.adoption = &adoption{deleted: last.Removal.Cause != ""}
+	o.adoption = &adoption{deleted: last.Removal.Cause != "", keepResources: last.Removal.KeepResources}
 	if last.Wanted.Decision.IsRemoval() {
 		o.adoption.removal = last.Wanted.Decision
 	}
@@ -113,6 +115,7 @@ func (r *Reconciler) observeRecordedRelease(ctx context.Context, o *observation)
 			o.adoption.deleted = o.sawDeletion() && !differ(last.Wanted.Origin, o.origin)
 		} else if !removal.IsOutdated(entry, last.Wanted) {
 			o.adoption.deleted, o.adoption.removal = true, entry.Decision
+			o.adoption.keepResources = entry.KeepResources
 		}
 	}
 	if attempted := last.Wanted.DeploymentID; !last.Wanted.Held && differ(attempted, last.Running.DeploymentID) && attempted != o.bd.Spec.DeploymentID {
@@ -232,15 +235,26 @@ func adopted(o observation) record.Record {
 	if wanted.CorrectDrift = last.CorrectDrift; !wanted.Held {
 		wanted.Attempted, wanted.CorrectDrift = "", ptr.Deref(o.bd.Spec.CorrectDrift, fleet.CorrectDrift{})
 	}
+	keepsObjects := wasKept(running) || running.Deleted && o.adoption.keepResources
 	if wanted.DeploymentID == running.DeploymentID && running.DeploymentID != "" {
 		running.Options = record.OptionsOf(o.bd.Spec.Options)
 	}
+	running.Options.KeepResources = running.Options.KeepResources || keepsObjects
 	return record.Record{Wanted: wanted, Running: running, Health: o.record.Health}
 }
+
+// wasKept reports whether a bundle was deleted with keepResources, and has returned before the agent could forget its release. Its
+// objects stay all the same, or the result would depend on whether the agent was connected in between.
+func wasKept(running record.Running) bool { return running.Deleted && running.Options.KeepResources }
 
 // adopt updates the record, and assigns a release of another hub to this one without a new revision.
 func (r *Reconciler) adopt(ctx context.Context, o observation) result {
 	next := adopted(o)
+	if o.adoption.deleted && wasKept(next.Running) {
+		if err := r.copies.Keep(ctx, o.name); err != nil {
+			return result{err: err}
+		}
+	}
 	origin := next.Wanted.Origin
 	hasOtherOrigin := differ(o.record.Wanted.Origin, origin) || differ(o.adoption.foundOrigin, origin)
 	if hasOtherOrigin && next.Running.DeploymentID != "" {

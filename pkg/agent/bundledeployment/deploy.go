@@ -35,6 +35,7 @@ func (r *Reconciler) deploy(ctx context.Context, o observation, d decision) resu
 	job.Release, job.RefusePruning = o.status.Release, !o.agent && (last.inputs != o.inputs() || last.postponements == 0)
 	job.TimedOut = last.inputs == o.inputs() && errors.As(last.err, new(helmrun.TimeoutError))
 	job.SkipUnchanged = o.mayBeUnreported(d)
+	job.KeepDropped = wasKept(o.record.Running)
 	if d.reason == whyDrift {
 		logDrift(o, "redeployed")
 	}
