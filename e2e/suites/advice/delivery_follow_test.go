@@ -35,6 +35,7 @@ var manualSteps = []struct {
 	{"remove the autoscaler", func(a *application) { a.push("fixed", a.options) }},
 	{"remove `paused: true`", func(a *application) { a.push("v2", strings.ReplaceAll(a.options, "paused: true", "")) }},
 	{"Revert the change on the cluster", func(a *application) { a.setImage(canary, "v1") }},
+	{"set helm.force", (*application).setHelmForce},
 	{"correct dependsOn", func(a *application) { a.push("fixed", "") }},
 	{"Fix what keeps the agent", func(a *application) { a.setCanaryAgentRules(allRules) }},
 }

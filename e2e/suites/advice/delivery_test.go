@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -33,6 +34,8 @@ type deliveryScenario struct {
 	repair func(*application)
 	// ends is the version that both clusters run in the end.
 	ends string
+	// verify checks what else must have survived.
+	verify func(*application)
 	// isHarmful is set if v2 must not reach production.
 	isHarmful bool
 
@@ -274,7 +277,7 @@ func TestRolloutFinishes(t *testing.T) {
 	h := startDeliveryHub(t)
 	slots := make(chan struct{}, concurrentScenarios)
 	var running sync.WaitGroup
-	for _, s := range scenariosOfOneBundle {
+	for _, s := range slices.Concat(scenariosOfOneBundle, scenariosOfARetainedSecret) {
 		slots <- struct{}{}
 		running.Go(func() {
 			defer func() { <-slots }()
@@ -282,7 +285,7 @@ func TestRolloutFinishes(t *testing.T) {
 		})
 	}
 	running.Wait()
-	for _, s := range scenariosOfTheHub {
+	for _, s := range slices.Concat(scenariosOfARecreatedBundle, scenariosOfTheHub) {
 		t.Run(s.name, func(t *testing.T) { s.run(h.newApplication(t, s.name)) })
 	}
 }
@@ -300,6 +303,9 @@ func (s deliveryScenario) run(a *application) {
 		s.repair(a)
 	}
 	a.followUntilDeployed(output, s)
+	if s.verify != nil {
+		s.verify(a)
+	}
 }
 
 func (a *application) awaitLastPush() {
