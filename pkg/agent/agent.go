@@ -48,6 +48,7 @@ type agent struct {
 	userAgent, instance string
 	// statusChanged makes the heartbeat report status.agent immediately.
 	statusChanged notifier
+	helmStarted   notifier
 	syncError     atomic.Pointer[string]
 }
 
@@ -70,7 +71,6 @@ func Run(ctx context.Context, o Options) error {
 	if err := o.Validate(); err != nil {
 		return err
 	}
-	saveMemory(os.Getenv)
 	a, err := connect(o)
 	if err != nil {
 		return err
@@ -80,6 +80,9 @@ func Run(ctx context.Context, o Options) error {
 	defer background.Wait()
 	defer cancel()
 	background.Go(func() { a.serveEndpoints(ctx) })
+	if os.Getenv("GOGC") == "" {
+		background.Go(func() { limitHeapGrowth(ctx, a.helmStarted, liveHeapBytes, setGCPercent) })
+	}
 	if o.ReadyDir != "" {
 		background.Go(func() { a.reportReadiness(ctx) })
 	}
@@ -100,7 +103,8 @@ func connect(o Options) (a *agent, err error) {
 	if o.Clock == nil {
 		o.Clock = clock.RealClock{}
 	}
-	a = &agent{Options: o, userAgent: "fleet-agent/" + o.Version, instance: process.Identity(o.PodName), statusChanged: newNotifier()}
+	a = &agent{Options: o, userAgent: "fleet-agent/" + o.Version, instance: process.Identity(o.PodName)}
+	a.statusChanged, a.helmStarted = newNotifier(), newNotifier()
 	config, err := clientconfig.ForProcess(o.Kubeconfig, o.Context, a.userAgent)
 	if err == nil {
 		a.unlimited, err = newClients(config)

@@ -66,7 +66,7 @@ func (a *agent) newDelivery(ctx context.Context, upgrades *upgrade.Report) (*del
 		Quarantine: quarantine.Start(ctx, a.config.Host+" "+a.Namespace+" "+a.Version, a.client.CoreV1().Pods(a.Namespace), a.PodName, a.Clock),
 		Access:     a.access, Namespace: a.Namespace, Workers: a.Workers, Clock: a.Clock, Metrics: a.metrics,
 		Wanted: upgrades.Want, TakenBack: upgrades.IsTakenBack, AwaitsOwnPod: gate.IsClosed, ForgetNames: deployer.ForgetNames,
-		Synced: collectGarbage.notify, Told: a.statusChanged.notify, LeftoversChanged: a.statusChanged.notify,
+		Synced: collectGarbage.notify, Told: a.statusChanged.notify, LeftoversChanged: a.statusChanged.notify, HelmStarted: a.helmStarted.notify,
 		ReleaseUsed: func(namespace, name string) { d.garbage.Leftovers.NoteUse(namespace, name) },
 	})
 	d.deployer = deployer

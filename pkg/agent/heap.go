@@ -1,16 +1,51 @@
 package agent
 
 import (
+	"context"
 	"runtime/debug"
+	"runtime/metrics"
+	"time"
 )
 
-// heapGrowth is by how many percent the heap may grow until it is collected. An agent has little to do most of the time
-// and shares its machine with the workloads: less memory is worth more to them than the processor time that it costs.
-const heapGrowth = 30
+const (
+	// minHeapGrowth is by how many percent the heap may grow between two collections. An agent is mostly idle, and shares its machine
+	// with workloads that need the memory.
+	minHeapGrowth, maxHeapGrowth = 30, 200
+	// busyHeadroom is how much a small heap may grow while releases change. It would otherwise be collected after every other operation.
+	busyHeadroom = 14 << 20
+	// busyPeriod is how long that lasts after an operation has started.
+	busyPeriod = 2 * time.Second
+	// heapCheckInterval is short, because a large chart multiplies the heap within a second.
+	heapCheckInterval = 20 * time.Millisecond
+)
 
-// saveMemory keeps the heap small, unless whoever runs the agent has said otherwise.
-func saveMemory(getenv func(string) string) {
-	if getenv("GOGC") == "" {
-		debug.SetGCPercent(heapGrowth)
+// limitHeapGrowth sets GOGC until ctx ends. live returns the bytes that the last collection has left.
+func limitHeapGrowth(ctx context.Context, helmStarted notifier, live func() uint64, setPercent func(int)) {
+	var busyUntil time.Time
+	for current := 0; ; {
+		wanted, check := minHeapGrowth, (<-chan time.Time)(nil)
+		if time.Now().Before(busyUntil) {
+			wanted = int(min(max(100*busyHeadroom/max(live(), 1), minHeapGrowth), maxHeapGrowth))
+			check = time.After(heapCheckInterval)
+		}
+		if wanted != current {
+			current = wanted
+			setPercent(wanted)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-helmStarted:
+			busyUntil = time.Now().Add(busyPeriod)
+		case <-check:
+		}
 	}
 }
+
+func liveHeapBytes() uint64 {
+	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	metrics.Read(samples)
+	return samples[0].Value.Uint64()
+}
+
+func setGCPercent(percent int) { debug.SetGCPercent(percent) }

@@ -63,7 +63,7 @@
 // # What limits the results
 //
 // In an install, the two API servers use more CPU time than the agent and the controller together. Besides the release, it costs a
-// BundleRevision, a read of the BundleDeployment before Helm runs, and the agent's deployment record. About a third of the agent's time is
-// garbage collection, because it keeps its heap small. About three quarters of an idle agent's RSS are pages of its binary, which includes
+// BundleRevision, a read of the BundleDeployment before Helm runs, and the agent's deployment record. The agent's profile is flat:
+// garbage collection, converting YAML, and decoding the API server's answers are its largest parts. About three quarters of an idle agent's RSS are pages of its binary, which includes
 // Helm and the clients of all Kubernetes API groups.
 package agent

@@ -45,6 +45,8 @@ type Config struct {
 	LeftoversChanged func()
 	// ReleaseUsed receives the release that a bundle has just adopted or tried to deploy.
 	ReleaseUsed func(namespace, name string)
+	// HelmStarted is called before each install, upgrade, rollback and uninstall.
+	HelmStarted func()
 	// Wanted receives the objects of the agent's own bundle whenever they are checked.
 	Wanted func(objects []*unstructured.Unstructured)
 	// TakenBack reports whether the agent that these objects deploy was rolled back. That difference is then not corrected.

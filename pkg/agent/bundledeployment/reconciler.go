@@ -77,7 +77,7 @@ func New(c Config) *Reconciler {
 	if c.Random == nil {
 		c.Random = rand.Float64
 	}
-	for _, callback := range []*func(){&c.Synced, &c.ForgetNames, &c.Told, &c.LeftoversChanged} {
+	for _, callback := range []*func(){&c.Synced, &c.ForgetNames, &c.Told, &c.LeftoversChanged, &c.HelmStarted} {
 		if *callback == nil {
 			*callback = func() {}
 		}

@@ -101,6 +101,7 @@ func (r *Reconciler) runHelm(ctx context.Context, o observation, call func(conte
 	if o.bd != nil && o.bd.Spec.Options.Helm != nil {
 		timeoutSeconds = o.bd.Spec.Options.Helm.TimeoutSeconds
 	}
+	r.HelmStarted()
 	return r.helm.Run(ctx, helmrun.Operation{
 		Bundle:         o.name,
 		TimeoutSeconds: timeoutSeconds,
