@@ -98,10 +98,12 @@ func pendingUpgradeCondition(a agent, have *genericcondition.GenericCondition, n
 		status: metav1.ConditionUnknown, reason: reasonUpgrading,
 		message: fmt.Sprintf("generation %s was sent to the agent, which has not reported running it yet", a.written),
 	}
-	since := now
+	// The timeout starts when the condition is written. The Bundle may be much older, as when a repair has reinstalled the agent.
+	since, joinEnds := now, a.writtenAt.Add(upgradeTimeout)
 	switch {
+	case have == nil && !a.releasedByWave && now.Before(joinEnds):
+		return upgradeStatus{recheckAt: joinEnds} // it has just joined
 	case have == nil:
-		since = a.writtenAt
 	case have.Reason == reasonStalled:
 		return upgradeStatus{}
 	case have.Reason == reasonUpgrading && have.Status == corev1.ConditionUnknown:
@@ -110,11 +112,7 @@ func pendingUpgradeCondition(a agent, have *genericcondition.GenericCondition, n
 			since = t
 		}
 	}
-	ends := since.Add(upgradeTimeout)
-	switch {
-	case now.Before(ends) && have == nil && !a.releasedByWave:
-		return upgradeStatus{recheckAt: ends} // it has just joined
-	case now.Before(ends):
+	if ends := since.Add(upgradeTimeout); now.Before(ends) {
 		v.recheckAt = ends
 		return v
 	}

@@ -115,3 +115,22 @@ func TestAnAgentThatHangsIsSaidAndStopsTheRest(t *testing.T) {
 	assert.Contains(t, w.says(1), "stopped: maxUnavailable reached by rolled-back or stalled upgrades; see the AgentUpgraded condition of cluster c0")
 	assert.Equal(t, []int{0}, w.given(2))
 }
+
+// A repair installs the agent's chart again, so the agent runs another generation until it has applied its Bundle.
+func TestARepairedAgentIsNotStalledByTheAgeOfItsBundle(t *testing.T) {
+	w := newWaves(t, 1)
+	w.look(0)
+	repairedAt := now.Add(24 * time.Hour)
+	w.clock.SetTime(repairedAt)
+	w.change(0, func(c *fleet.Cluster) { c.Status.Agent.Generation = "" })
+	w.look(0)
+	assert.Contains(t, w.says(0), "Unknown Upgrading")
+
+	w.clock.SetTime(repairedAt.Add(upgradeTimeout + time.Second))
+	w.look(0)
+	assert.Contains(t, w.says(0), "False Stalled")
+
+	w.comesBack(0)
+	w.look(0)
+	assert.Contains(t, w.says(0), "True Upgraded")
+}
