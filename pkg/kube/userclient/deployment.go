@@ -21,6 +21,23 @@ const maxKubeletMessage = 2000
 // DeploymentProblem returns why a Deployment is not working, as a clause to append to a progress line. It is empty if
 // there is no visible cause.
 func (c *Client) DeploymentProblem(ctx context.Context, namespace, name string) string {
+	return c.DeploymentProblemAfter(ctx, namespace, name, "")
+}
+
+// LastDeploymentEvent returns the resource version of a Deployment's latest Event. It is empty if none can be read.
+func (c *Client) LastDeploymentEvent(ctx context.Context, namespace, name string) string {
+	deployment, err := c.AppsV1().Deployments(namespace).Get(ctx, name, metav1.GetOptions{})
+	if err != nil {
+		return ""
+	}
+	if events := c.eventsOf(ctx, deployment); len(events) > 0 {
+		return latestEvent(events).ResourceVersion
+	}
+	return ""
+}
+
+// DeploymentProblemAfter is DeploymentProblem without the Events, until one follows that of LastDeploymentEvent.
+func (c *Client) DeploymentProblemAfter(ctx context.Context, namespace, name, lastEvent string) string {
 	deployment, err := c.AppsV1().Deployments(namespace).Get(ctx, name, metav1.GetOptions{})
 	if err != nil {
 		return ""
@@ -32,7 +49,11 @@ func (c *Client) DeploymentProblem(ctx context.Context, namespace, name string) 
 	for at := range pods.Items {
 		c.addPullError(ctx, &pods.Items[at])
 	}
-	return diagnose(deployment, pods.Items, c.eventsOf(ctx, deployment))
+	events := c.eventsOf(ctx, deployment)
+	if lastEvent != "" && len(events) > 0 && latestEvent(events).ResourceVersion == lastEvent {
+		events = nil
+	}
+	return diagnose(deployment, pods.Items, events)
 }
 
 // eventsOf returns nothing if the Events cannot be listed.

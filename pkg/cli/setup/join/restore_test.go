@@ -3,6 +3,7 @@ package join
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -157,4 +158,29 @@ func TestAnAgentWithAnExistingSecretGetsEveryToken(t *testing.T) {
 
 	require.NoError(t, err)
 	assert.True(t, slices.ContainsFunc(plan.Steps, func(step add.Step) bool { return step.Action == add.OfferToken }), plan.Steps)
+}
+
+func TestAReportFromBeforeTheNewTokenIsNotShownAsProgress(t *testing.T) {
+	t.Parallel()
+	j := newJoining(t)
+	j.AddKinds(kubetest.Kind{GroupVersionKind: corev1.SchemeGroupVersion.WithKind("Event"), Resource: "events", Namespaced: true})
+	j.join("")
+	report := func(second int64, message string) {
+		j.Put(&corev1.Event{
+			TypeMeta:       metav1.TypeMeta{APIVersion: "v1", Kind: "Event"},
+			ObjectMeta:     metav1.ObjectMeta{Namespace: j.namespace, Name: fmt.Sprint("event-", second)},
+			InvolvedObject: corev1.ObjectReference{UID: j.deployment().UID},
+			Type:           corev1.EventTypeWarning, Reason: "BootstrapTokenRefused", Message: message, LastTimestamp: metav1.Unix(second, 0),
+		})
+	}
+	report(1, "the old token is rejected")
+	j.usesToken = true
+	require.NoError(t, j.add(""))
+
+	assert.ErrorContains(t, j.awaitAgent(), "the old token is rejected", "an agent reports a lasting problem only once")
+	assert.NotContains(t, j.log, "the old token is rejected")
+
+	report(2, "the new token is rejected")
+	assert.ErrorContains(t, j.awaitAgent(), "the new token is rejected")
+	assert.Contains(t, j.log, "the new token is rejected")
 }

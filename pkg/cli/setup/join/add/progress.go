@@ -77,7 +77,19 @@ func agentProgress(ctx context.Context, in Observed, hasOfferedToken bool) (stri
 
 // agentProblem reports why the agent is not registering, which the hub cannot see.
 func agentProblem(ctx context.Context, s *target.State) string {
-	return s.Downstream.DeploymentProblem(ctx, s.AgentNamespace(), names.AgentDeployment)
+	return s.Downstream.DeploymentProblemAfter(ctx, s.AgentNamespace(), names.AgentDeployment, s.OutdatedEvent)
+}
+
+// outdatedProblem returns what agentProblem leaves out. It may still apply, because an agent reports a lasting problem only once.
+func outdatedProblem(ctx context.Context, s *target.State) string {
+	if s.OutdatedEvent == "" || agentProblem(ctx, s) != "" {
+		return ""
+	}
+	problem := s.Downstream.DeploymentProblem(ctx, s.AgentNamespace(), names.AgentDeployment)
+	if problem == "" {
+		return ""
+	}
+	return "; the agent's last Event is from before this command" + problem
 }
 
 // replacementProgress returns what a replacement waits for. Until it is complete, the Cluster's conditions describe the old agent.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/rancher/fleet/pkg/cli/setup/join/removal"
 	"github.com/rancher/fleet/pkg/cli/setup/join/target"
+	"github.com/rancher/fleet/pkg/common/names"
 )
 
 // Runner runs the steps of a Plan, and keeps what later steps need of earlier ones.
@@ -35,6 +36,9 @@ func (r *Runner) Run(ctx context.Context, steps []Step) error {
 			continue
 		}
 		logAll(r.in.Logf, step.notes)
+		if s := r.in.State; r.outdatesEvents(step.Action) {
+			s.OutdatedEvent = s.Downstream.LastDeploymentEvent(ctx, s.AgentNamespace(), names.AgentDeployment)
+		}
 		err := r.handler(step.Action)(ctx)
 		if err != nil && step.onFailure != "" {
 			err = errors.Join(err, r.handler(step.onFailure)(context.WithoutCancel(ctx)))
@@ -44,6 +48,11 @@ func (r *Runner) Run(ctx context.Context, steps []Step) error {
 		}
 	}
 	return nil
+}
+
+// outdatesEvents reports whether a step gives an existing agent a new token, or has the hub do that.
+func (r *Runner) outdatesEvents(action Action) bool {
+	return action == OfferToken || action == ReplaceAgent || action == StoreKubeconfig && r.in.Replace
 }
 
 func (r *Runner) holds(c condition) bool {
@@ -119,7 +128,7 @@ func (r *Runner) awaitAgent(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
-	err = fmt.Errorf("%w: see `fleet cluster explain %s` and the agent's log, then run this command again", err, r.in.Key())
+	err = fmt.Errorf("%w%s: see `fleet cluster explain %s` and the agent's log, then run this command again", err, outdatedProblem(ctx, r.in.State), r.in.Key())
 	if replaced != nil {
 		return replaced.rollBack(ctx, err)
 	}

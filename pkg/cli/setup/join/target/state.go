@@ -51,6 +51,8 @@ type State struct {
 	Agent Agent
 	// FoundNamespace is the agent's namespace, if it had to be searched for.
 	FoundNamespace string
+	// OutdatedEvent identifies the agent's last Event before the command gave it a new token, or replaced it.
+	OutdatedEvent string
 }
 
 // ObserveHub reads the hub's configuration and the Cluster.
