@@ -117,7 +117,7 @@ func (b *builder) higherDependency(ctx context.Context, parent chartDir, depende
 
 // keepVersion warns that a stored chart is used. If refusal forbids that, it returns an error instead.
 func (b *builder) keepVersion(stored, offered, wanted, field string, refusal error) error {
-	cause := fmt.Sprintf("the repository no longer offers version %s, and a range never moves down: publish it or a higher one, "+
+	cause := fmt.Sprintf("the repository does not offer version %s, and a range never moves down: publish it or a higher one, "+
 		"or to downgrade to %s, set %s to %q", stored, offered, field, versionrange.Without(wanted, stored))
 	if refusal != nil {
 		return requestError{fmt.Errorf("%s; no stored copy is used, because %w", cause, refusal)}

@@ -92,6 +92,29 @@ func TestARangeKeepsTheStoredChartInsteadOfMovingDown(t *testing.T) {
 	}
 }
 
+// A Bundle stores a vendored archive like a downloaded one, so deleting it looks the same as a version that was withdrawn.
+func TestDeletingAVendoredDependencyDoesNotDowngradeIt(t *testing.T) {
+	repo := newFailingRepo(t)
+	folder := func(version string) tree {
+		return tree{chartFile: chartYAML("parent", "1.0.0") + fmt.Sprintf("\ndependencies: [{name: app, repository: %q, version: %q}]", repo.URL, version)}
+	}
+	vendored := folder("1.x")
+	vendored["charts/app-1.5.0.tgz"] = string(packApp(t, "1.5.0"))
+	opts := afterSyncOf(t, readOne(t, vendored, Options{}))
+
+	repo.offer(t, "1.6.0")
+	assert.Equal(t, []string{"1.6.0"}, storedVersions(t, readOne(t, folder("1.x"), opts)))
+
+	repo.offer(t, "1.4.0")
+	result := read(t, folder("1.x"), opts)
+	require.Empty(t, result.Errors)
+	assert.Equal(t, []string{"1.5.0"}, storedVersions(t, result.Bundles[0]))
+	require.Len(t, result.Warnings, 1)
+	assert.Contains(t, result.Warnings[0], "the repository does not offer version 1.5.0")
+	_, advised, _ := strings.Cut(result.Warnings[0], "set the version of dependency app to ")
+	assert.Equal(t, []string{"1.4.0"}, storedVersions(t, readOne(t, folder(strings.Trim(advised, `"`)), opts)))
+}
+
 func TestFleetYAMLCannotSetADigest(t *testing.T) {
 	result := read(t, tree{"fleet.yaml": "helm: {chart: app, digest: 'sha256:ab'}"}, Options{})
 	assert.ErrorContains(t, errors.Join(result.Errors...), "helm.digest is an internal key and cannot be set: add @sha256:DIGEST")
