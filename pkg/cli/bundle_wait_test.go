@@ -143,3 +143,21 @@ func TestATimeoutMentionsUnreadableLeasesIfAControllerMayBeDown(t *testing.T) {
 		})
 	}
 }
+
+func TestWaitDoesNotBlameAClusterBehindAGate(t *testing.T) {
+	runWithHub(t, map[string]func(*testing.T, *rolloutHub){
+		"the canary has not applied the version": func(t *testing.T, r *rolloutHub) {
+			r.join("branch") // it sorts before the canary
+			r.settle()
+			r.agents["canary"].isStopped = true
+			r.push(2, withStages)
+			r.serve().asBothRoles(func() {
+				for _, line := range []string{"gitrepo wait apps --timeout 3s", "gitrepo wait apps --timeout 3s --skip-offline", "bundle wait app --timeout 3s", "status"} {
+					_, out, failure := typed(strings.Fields(line)...)
+					assert.Contains(t, out+failure, `partition "first": 0 of 1 clusters are ready on the new version`, line)
+					assert.NotRegexp(t, "branch|edge", out+failure, line)
+				}
+			})
+		},
+	})
+}

@@ -51,17 +51,16 @@ func (v Verdict) At(now time.Time) Verdict {
 	return v
 }
 
-// stageMessage is empty unless the most urgent cluster only waits for a stage that has an obstacle or an exit. It does not name that
-// cluster, which would read as one of the stage's.
-func stageMessage(b *fleet.Bundle) string {
-	rollout := b.Status.Rollout
-	if rollout == nil || rollout.Obstacle == nil && soak.Restarted(b) == nil {
+// stageMessage is StageMessage for the most urgent cluster.
+func stageMessage(b *fleet.Bundle) string { return StageMessage(b, mostUrgent(SummaryOf(b))) }
+
+// StageMessage is empty unless the cluster of an entry only waits for a stage. It does not name that cluster, which would read as
+// one of the stage's.
+func StageMessage(b *fleet.Bundle, entry fleet.NonReadyResource) string {
+	if causes := StoredCauses(entry); b.Status.Rollout == nil || causes.Problem.Reason != "" || causes.Wait.Reason != gate {
 		return ""
 	}
-	if causes := StoredCauses(mostUrgent(SummaryOf(b))); causes.Problem.Reason != "" || causes.Wait.Reason != gate {
-		return ""
-	}
-	return rollout.Message
+	return b.Status.Rollout.Message
 }
 
 // withExitFirst returns the Bundle that a source's headline starts with. Among those that soak, it prefers one that an exit has

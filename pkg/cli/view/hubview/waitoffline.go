@@ -1,6 +1,7 @@
 package hubview
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -104,7 +105,7 @@ func (w *BundleWait) checkListedClusters(ctx context.Context, b *fleet.Bundle) e
 			if ready := conditions.GetCondition(b.Status.Conditions, fleet.BundleConditionReady); !verdict.ShowsSummary(ready) {
 				return w.notReady(ctx, b, ready.Message)
 			}
-			return w.notReady(ctx, b, fmt.Sprintf("%s (cluster %s)", verdict.OnCluster(entry).Message, entry.Name))
+			return w.notReady(ctx, b, cmp.Or(verdict.StageMessage(b, entry), fmt.Sprintf("%s (cluster %s)", verdict.OnCluster(entry).Message, entry.Name)))
 		}
 	}
 	return nil
