@@ -26,6 +26,7 @@ import (
 	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/bundle/capability"
 	"github.com/rancher/fleet/pkg/bundle/check"
+	"github.com/rancher/fleet/pkg/bundle/decision"
 	"github.com/rancher/fleet/pkg/bundle/pause"
 	"github.com/rancher/fleet/pkg/bundle/revision"
 	"github.com/rancher/fleet/pkg/common/conditions"
@@ -291,6 +292,10 @@ func (r *rolloutHub) runAgent(cluster string) {
 
 func (a *simulatedAgent) report(bd *fleet.BundleDeployment) {
 	status := &bd.Status
+	if _, isHeld := decision.Lost(bd); isHeld {
+		return
+	}
+	status.LostDecision = ""
 	mayApply := !bd.Spec.Paused && !bd.Spec.OffSchedule && bd.Spec.DeploymentID != "" && bd.Spec.DeploymentID != status.AppliedDeploymentID
 	switch {
 	case mayApply && a.failing == bd.Name:

@@ -77,7 +77,7 @@ func TestARestoredHubWaitsForItsClustersToReport(t *testing.T) {
 			r.deployments.Add(bd)
 			r.settle()
 			r.asBothRoles(func() {
-				assert.Contains(t, answerOfExplain(t), "Next: Check what the clusters run, and then run `fleet bundle confirm fleet-default/app --revision 1`")
+				assert.Contains(t, answerOfExplain(t), "Next: Check what the clusters run, because a confirmation can downgrade them, and then run `fleet bundle confirm fleet-default/app --revision 1`")
 				assert.Contains(t, commandOutput(t, 0, "status"), "wants another version")
 			})
 		},

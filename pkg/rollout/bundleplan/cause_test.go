@@ -269,6 +269,6 @@ func TestReadyExplainsAHoldOnce(t *testing.T) {
 	for _, other := range []Cause{"", CauseOldAgent, CauseWorkspacePause, CauseBundlePaused} {
 		plan, _ := planAndForecast(t, snapshotWith(t, CauseHeld, other))
 		message := plan.Report(0).ready.message
-		assert.Equal(t, 1, strings.Count(message, plan.planner.holdReason(nil, plan.planner.Candidate.Revision)), "%s: %s", other, message)
+		assert.Equal(t, 1, strings.Count(message, plan.planner.holdReason(nil, plan.planner.Candidate.Revision, &review{})), "%s: %s", other, message)
 	}
 }

@@ -49,7 +49,7 @@ type choice struct {
 	// review is nil unless the release is under review after a restore. proposal is what a user may confirm then.
 	review   *review
 	proposal string
-	// holdReason is the proposal's reason.
+	// holdReason is the proposal's reason, until a user has confirmed it.
 	holdReason string
 	// fallback says why another version could not be chosen: the candidate is denied, or a revision cannot be deployed.
 	fallback wait

@@ -45,7 +45,7 @@ func (p *planner) statusWait(c *cluster, goal *Target, state fleet.BundleState) 
 // forecastWait returns why a cluster does not get its goal in this round.
 func (p *planner) forecastWait(c *cluster, goal *Target) wait {
 	var hold, pause wait
-	if c.outcome == held && c.proposal != "" {
+	if c.outcome == held && c.holdReason != "" {
 		hold = waitFor(CauseHeld, fleet.BundleDeploymentReasonHeldAfterRestore+": "+c.holdReason)
 	}
 	// A requested rollback passes the workspace's pause, so resuming the workspace would not end its wait.
@@ -261,7 +261,7 @@ func (p *planner) holdWait() wait {
 			confirmation = cmp.Or(confirmation, waitFor(CauseHeld, proposal.Reason))
 		}
 	}
-	rollout := waitFor(CauseHeld, fmt.Sprintf("they wait for the rollout: see `fleet bundle confirm %s --dry-run`", nameOf(p.History.Bundle)))
+	rollout := waitFor(CauseHeld, fmt.Sprintf("the held clusters wait for the rollout: see `fleet bundle confirm %s --dry-run`", nameOf(p.History.Bundle)))
 	return cmp.Or(confirmation, report, rollout)
 }
 

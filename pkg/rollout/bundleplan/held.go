@@ -54,6 +54,9 @@ func (h History) Held(bd *fleet.BundleDeployment) HeldRevisions {
 	}
 }
 
+// HasLostPrevious reports whether a restore has lost the version that a cluster ran before its current one. bd may be nil.
+func HasLostPrevious(bd *fleet.BundleDeployment) bool { return History{}.Held(bd).PreviousIsLost }
+
 // heldBy is Held for a target of the candidate. It reads the BundleDeployment again only if Snapshot.Update has replaced it.
 func (p *planner) heldBy(c *cluster) HeldRevisions {
 	if bd := c.candidate.Deployment; bd != c.revisionsFrom {

@@ -12,6 +12,7 @@ import (
 	"github.com/rancher/fleet/pkg/bundle/decision"
 	"github.com/rancher/fleet/pkg/bundle/deployment"
 	"github.com/rancher/fleet/pkg/bundle/handoff"
+	"github.com/rancher/fleet/pkg/bundle/revision"
 	"github.com/rancher/fleet/pkg/bundle/target"
 	"github.com/rancher/fleet/pkg/common/names"
 	"github.com/rancher/fleet/pkg/rollout/restorepause"
@@ -80,7 +81,6 @@ func (p *planner) choiceUnderReview(c *cluster) choice {
 		}
 		if confirmed.needsRoom {
 			confirmed.proposal = proposal.String() // for the case that it has to wait
-			confirmed.holdReason = proposal.Reason
 		}
 		return confirmed
 	}
@@ -92,6 +92,8 @@ func (p *planner) choiceUnderReview(c *cluster) choice {
 	}
 	if hasGoal {
 		hold.proposal = proposal.String()
+	}
+	if hasGoal && !isConfirmed {
 		hold.holdReason = proposal.Reason
 	}
 	return hold
@@ -120,7 +122,7 @@ func (p *planner) proposalFor(r *review, v *Version, t *Target) decision.Proposa
 		ID:       names.Hex(r.Name()+" "+r.deploymentID+" "+t.DeploymentID, 24),
 		Revision: v.Revision,
 		Commit:   SourceOf(v.Bundle).Commit,
-		Reason:   p.holdReason(t.Deployment, v.Revision),
+		Reason:   p.holdReason(t.Deployment, v.Revision, r),
 	}
 	if helm := t.Options.Helm; helm != nil && bundle.Spec.HelmOpOptions != nil {
 		proposal.ChartVersion = chartref.Of(helm).DisplayVersion()
@@ -128,16 +130,19 @@ func (p *planner) proposalFor(r *review, v *Version, t *Target) decision.Proposa
 	return proposal
 }
 
-// holdReason takes the revision that is proposed.
-func (p *planner) holdReason(bd *fleet.BundleDeployment, revision int64) string {
-	command := restorepause.ConfirmCommand(p.History.Bundle, revision)
+// holdReason takes the number of the revision that is proposed.
+func (p *planner) holdReason(bd *fleet.BundleDeployment, number int64, r *review) string {
+	command, warning := restorepause.ConfirmCommand(p.History.Bundle, number), ""
+	if rev := revision.Find(p.History.Revisions, number); rev != nil && recordedAt(rev).Before(r.RecordedAt) {
+		warning = ", which is probably a downgrade" // the cluster got its version after a later revision was recorded
+	}
 	switch {
 	case restorepause.IsUnreported(bd):
 		return "waiting for the cluster to report what it runs after the restore"
 	case bd != nil && restorepause.LacksRelease(bd):
 		return fmt.Sprintf("the restored hub wants a bundle that is not installed on the cluster: `%s` installs it", command)
 	}
-	return fmt.Sprintf("the restored hub wants another version than the cluster has: `%s` deploys it, and with --dry-run shows what differs", command)
+	return fmt.Sprintf("the restored hub wants another version than the cluster has%s: `%s` deploys it, and with --dry-run shows what differs", warning, command)
 }
 
 // heldChange passes only a pause, the Schedule and the state of the review to a cluster that is held or paused by a restriction.

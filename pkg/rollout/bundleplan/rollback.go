@@ -42,6 +42,9 @@ func (p *planner) rollbackTarget() (number int64, obstacle string) {
 	if hist.undone() || hist.Rollback.To > 0 {
 		return 0, "a user has chosen this version with `fleet bundle rollback`"
 	}
+	if lost := p.lostWayBack(); lost != nil {
+		return 0, fmt.Sprintf("a restore has lost the version that cluster %s ran before, and the remaining ones may be much older", lost.candidate.Key())
+	}
 	if good := hist.lastGood(); good != nil {
 		number = good.Revision
 	}
@@ -64,6 +67,21 @@ func (p *planner) rollbackTarget() (number int64, obstacle string) {
 	return number, ""
 }
 
+// lostWayBack returns a cluster with the candidate whose previous revision is lost, unless another one could be rolled back.
+func (p *planner) lostWayBack() (lost *cluster) {
+	for i := range p.clusters {
+		c := &p.clusters[i]
+		switch has := p.heldBy(c); {
+		case has.Wanted != p.Candidate.Revision:
+		case has.PreviousIsLost:
+			lost = cmp.Or(lost, c)
+		case p.previousRevision(c) > 0 || p.lastAdmitted(c) > 0:
+			return nil
+		}
+	}
+	return lost
+}
+
 // revisionInRollback returns the revision for a cluster during an automatic rollback, or 0 if there is none.
 func (p *planner) revisionInRollback(c *cluster) (int64, outcome) {
 	number := p.heldBy(c).Wanted
@@ -81,7 +99,7 @@ func (p *planner) revisionInRollback(c *cluster) (int64, outcome) {
 // whyNoRollback describes a cluster for which revisionInRollback has found none.
 func whyNoRollback(has HeldRevisions) string {
 	if has.PreviousIsLost {
-		return "a restore has lost this cluster's previous version: release a fix, or choose a revision with `fleet bundle rollback --to`"
+		return "a restore has lost this cluster's previous version: release a fix, or choose a revision, which may be much older, with `fleet bundle rollback --to`"
 	}
 	return "no earlier version was released to this cluster's partition"
 }

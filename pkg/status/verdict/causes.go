@@ -20,6 +20,8 @@ const (
 
 	gate  bdstatus.Reason = "Gate"
 	limit bdstatus.Reason = "Limit"
+	// noRevision means that the cluster cannot leave a version that has failed.
+	noRevision bdstatus.Reason = "NoRevision"
 )
 
 // onEarlierVersion follows a problem that is not one of the newest version, which may be the fix.
@@ -86,11 +88,15 @@ func waitFor(reason bdstatus.Reason) Cause {
 // WithWait replaces the wait.
 func (c Causes) WithWait(wait Cause) Causes {
 	isFirstWait := c.Wait.Reason == ""
-	if c.Problem.Reason != "" && isFirstWait && wait.Reason != Blocked {
+	if c.Problem.Reason != "" && isFirstWait && waitsForLaterVersion(wait) {
 		c.Problem.Message += onEarlierVersion
 	}
 	c.Wait = wait
 	return c
+}
+
+func waitsForLaterVersion(wait Cause) bool {
+	return wait.Reason != Blocked && wait.Reason != noRevision
 }
 
 // String returns the problem, and then the wait.

@@ -54,7 +54,10 @@ func headlineInRollback(b *fleet.Bundle, rollout Verdict, problems []sharedProbl
 		return !entry.NeverConnected && StoredCauses(entry).Wait.Reason != ""
 	})
 	cause, action := rollbackCause(b, rollback), "rolled back to "+versionName(b, rollback.To)
-	if isUnfinished {
+	switch {
+	case slices.ContainsFunc(problems, func(p sharedProblem) bool { return p.Wait.Reason == noRevision }):
+		action = "only partly " + action
+	case isUnfinished:
 		action = "being " + action
 	}
 	hasSameCause := slices.ContainsFunc(problems, func(p sharedProblem) bool { return p.shortProblem() == rollback.Failure.Cause })
@@ -198,7 +201,7 @@ func (c Causes) shortProblem() string { return cmp.Or(c.Problem.Short, c.Problem
 // headline returns the problem, where it is, and then the wait.
 func (c Causes) headline(where string) string {
 	problem := c.shortProblem() + where
-	if c.Problem.Short != "" && c.Wait.Reason != "" && c.Wait.Reason != Blocked {
+	if c.Problem.Short != "" && c.Wait.Reason != "" && waitsForLaterVersion(c.Wait) {
 		problem += onEarlierVersion
 	}
 	return join(problem, c.Wait.Message)

@@ -32,7 +32,7 @@ func (a advisor) forHold() string {
 	if unreported != "" && !hasReport {
 		return fmt.Sprintf("Wait for cluster %s to report what it runs. If it does not, find out why with `fleet cluster explain %[1]s`.", unreported)
 	}
-	return fmt.Sprintf("Check what the clusters run, and then run `%s`.", restorepause.ConfirmCommand(a.bundle, a.proposedRevision()))
+	return fmt.Sprintf("Check what the clusters run, because a confirmation can downgrade them, and then run `%s`.", restorepause.ConfirmCommand(a.bundle, a.proposedRevision()))
 }
 
 // proposedRevision prefers the cluster's own proposal, because clusters can return to different revisions in an automatic rollback.
