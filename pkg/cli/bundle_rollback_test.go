@@ -65,6 +65,28 @@ func TestRollbackPreviewsEachCluster(t *testing.T) {
 	assert.Contains(t, out, "waits (paused) on fleet-default/paused")
 }
 
+// With --yes, the preview follows the request, so the hub may have released the revision by then.
+func TestRollbackOfAFailedUpgradeDoesNotClaimThatTheRevisionRuns(t *testing.T) {
+	runWithHub(t, map[string]func(*testing.T, *rolloutHub){
+		"the agent has not reacted yet": func(t *testing.T, r *rolloutHub) {
+			r.agents["canary"].failing = "app"
+			r.push(2, "rolloutStrategy: {onFailure: Pause, "+inStages+"}")
+			r.agents["canary"].isStopped = true
+			rollback := revision.Rollback{To: 1, PerCluster: true, Rejected: r.app().Status.History[0].Version}
+			b := r.app()
+			metav1.SetMetaDataAnnotation(&b.ObjectMeta, revision.RollbackAnnotation, rollback.String())
+			r.bundles.Add(b)
+			r.settle()
+			r.serve()
+
+			out := commandOutput(t, 0, "bundle rollback app --dry-run")
+
+			assert.Contains(t, out, "will be deployed on fleet-default/canary")
+			assert.Contains(t, out, "already runs on fleet-default/edge")
+		},
+	})
+}
+
 func TestRollbackWarnsOfATargetThatWasFailing(t *testing.T) {
 	const warning = "revision 2 was failing on 1 cluster when it was replaced; to deploy revision 1"
 	hubWithBadRelease(t, "# crashes")

@@ -97,3 +97,8 @@ func Runs(bd *fleet.BundleDeployment, deploymentID string) bool {
 	running := Running(bd)
 	return running != nil && running.DeploymentID == deploymentID
 }
+
+// RunsOnly is Runs, unless the agent reports an unfinished deployment. A failed upgrade may have replaced some of the objects.
+func RunsOnly(bd *fleet.BundleDeployment, deploymentID string) bool {
+	return Runs(bd, deploymentID) && falseCondition(bd, fleet.BundleDeploymentConditionDeployed) == nil
+}

@@ -8,6 +8,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/labels"
 
+	fleet "github.com/rancher/fleet/pkg/apis/fleet.cattle.io/v1alpha1"
 	"github.com/rancher/fleet/pkg/bundle/revision"
 	"github.com/rancher/fleet/pkg/bundle/target"
 	"github.com/rancher/fleet/pkg/cli/hub"
@@ -32,12 +33,27 @@ func (r *rollbackRun) previewNotes(reader *hub.FactReader, change rollbackChange
 		if err != nil && facts.Deployments == nil { // held clusters are reported even if the rest cannot be read
 			facts.Deployments, _ = hub.DeploymentsNamed(r.ctx, r.hub, bundle.Name)
 		}
-		notes = heldNotes(change.bundle, facts.Deployments)
+		notes = append(heldNotes(change.bundle, facts.Deployments), lostVersionNotes(change.bundle, facts.Deployments)...)
 	}
 	if err != nil {
 		return append(notes, notPreviewed+err.Error())
 	}
 	return append(notes, r.clusterNotes(facts, change)...)
+}
+
+// lostVersionNotes names the clusters on which a rollback may go back further than to their previous version.
+func lostVersionNotes(bundle *fleet.Bundle, deployments []*fleet.BundleDeployment) []string {
+	var clusters []string
+	for _, bd := range deployments {
+		if hub.BundleOf(bd) == hub.RefOf(bundle) && bundleplan.HasLostPrevious(bd) {
+			clusters = append(clusters, hub.ClusterOf(bd).String())
+		}
+	}
+	if len(clusters) == 0 {
+		return nil
+	}
+	slices.Sort(clusters)
+	return []string{"warning: this revision may be much older than the previous version on " + output.FirstFew(clusters) + ", which a restore has lost"}
 }
 
 // clusterNotes groups the clusters by what the planner would do on them.
@@ -79,7 +95,7 @@ func rollbackEffect(c bundleplan.ClusterForecast) string {
 	goal := c.Goal
 	isPromoted := c.Step.Promote && c.Wanted == goal
 	switch {
-	case goal.IsReleased() && bdstatus.Runs(goal.Deployment, goal.DeploymentID):
+	case goal.IsReleased() && bdstatus.RunsOnly(goal.Deployment, goal.DeploymentID):
 		return "already runs"
 	case c.Cause != "", !isPromoted && !goal.IsReleased():
 		return fmt.Sprintf("waits (%s)", cmp.Or(c.Wait, "for the rollout"))

@@ -12,6 +12,7 @@ import (
 	"github.com/rancher/fleet/pkg/bundle/chartref"
 	"github.com/rancher/fleet/pkg/bundle/revision"
 	"github.com/rancher/fleet/pkg/common/names"
+	"github.com/rancher/fleet/pkg/rollout/bundleplan"
 	"github.com/rancher/fleet/pkg/status/bdstatus"
 	"github.com/rancher/fleet/pkg/status/problem"
 )
@@ -33,9 +34,10 @@ func (a advisor) fix() string {
 	case a.bundle.Spec.HelmOpOptions != nil && a.awaitsMirror():
 		return fmt.Sprintf("If the mirror of cluster %s lacks the version, copy the chart there. Otherwise fix the chart or the settings of HelmOp %s.", a.cluster, a.Name)
 	case a.bundle.Spec.HelmOpOptions != nil && a.mayLackChart():
-		return fmt.Sprintf("If the repository lacks the chart's version, publish it or choose another one. Otherwise fix the chart or the settings of HelmOp %s.", a.Name)
+		return fmt.Sprintf("If the repository lacks the chart's version, publish it or choose another one. Otherwise fix the chart or the settings of HelmOp %s.", a.Name) +
+			a.forRepackedChart()
 	case a.bundle.Spec.HelmOpOptions != nil:
-		return fmt.Sprintf("Fix the chart or the settings of HelmOp %s.", a.Name)
+		return fmt.Sprintf("Fix the chart or the settings of HelmOp %s.", a.Name) + a.forRepackedChart()
 	case a.gitRepo() != "":
 		return a.pushFix()
 	}
@@ -71,6 +73,17 @@ func (a advisor) mayLackChart() bool {
 	return wanted != "" && (bd.Status.Running == nil || bd.Status.Running.ChartVersion != wanted)
 }
 
+// forRepackedChart continues the advice for a pinned chart that fails to apply. A server that packs the chart for each download
+// causes the same error as a chart that was replaced, but the forced sync in that error does not help.
+func (a advisor) forRepackedChart() string {
+	helm := a.bundle.Spec.Helm
+	if a.causes.Problem.Reason != bdstatus.ApplyError || helm == nil || helm.Digest == "" || chartref.Of(helm).IsOCI() {
+		return ""
+	}
+	return " If the chart counts as replaced even after a forced sync, its server packs it again for each download: " +
+		"copy the chart to a registry, and deploy it from there."
+}
+
 // awaitsMirror reports whether the cluster has not applied a version that it downloads from its target's own repository.
 func (a advisor) awaitsMirror() bool {
 	bd := a.deployment
@@ -93,6 +106,10 @@ func (a advisor) fixOrRollBack() string {
 	}
 	if err := a.facts.rollbackRefusal(target.Revision); err != nil {
 		return fmt.Sprintf("%s A rollback to revision %d would be refused: %v.", a.fix(), target.Revision, err)
+	}
+	if bundleplan.HasLostPrevious(a.deployment) {
+		return fmt.Sprintf("%s A restore has lost the version that cluster %s ran before. Only if a downgrade to %s is safe, run `fleet bundle rollback %s`.",
+			a.fix(), a.cluster, revision.Describe(target.RevisionInfo), a.ref())
 	}
 	allowed := slices.DeleteFunc(slices.Clone(history), func(e fleet.RevisionStatus) bool {
 		return e.Revision < target.Revision && a.facts.rollbackRefusal(e.Revision) != nil
