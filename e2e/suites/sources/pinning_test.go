@@ -215,3 +215,54 @@ func TestPinnedAddressShowsItsVersion(t *testing.T) {
 	assert.Equal(t, "1.0.0", r.bundle(t, r.name).Status.History[0].ChartVersion)
 	assert.Regexp(t, `Requested version: +1\.0\.0`, r.run("helmop explain"))
 }
+
+const inOnePartition = "rolloutStrategy: {partitions: [{name: eu, clusterName: local}]}"
+
+// newServedRelease follows a HelmOp whose chart comes from a chartServer.
+func newServedRelease(t *testing.T, name string) (release, *chartServer) {
+	t.Helper()
+	server := newChartServer(t, "1.0.0")
+	r := release{realRegistry: &realRegistry{host: server.host}, fixture: sharedFixture(t), t: t, name: name}
+	r.putCredentials(t, name, server, password)
+	return r, server
+}
+
+// awaitAdvice waits until `fleet bundle explain` has a text, however it wraps its lines.
+func (r release) awaitAdvice(text string) {
+	r.t.Helper()
+	stage.Eventually(r.t, "the advice "+text, func(context.Context) (bool, string, error) {
+		out := strings.Join(strings.Fields(r.run("bundle explain")), " ")
+		return strings.Contains(out, text), out, nil
+	})
+}
+
+func TestPinnedBuildThatWasOverwrittenNeedsAForcedSyncAfterAnEdit(t *testing.T) {
+	t.Parallel()
+	const spec = "helm: {repo: %q, chart: app, version: 1.0.0, values: {edit: %d}}, forceSyncGeneration: %d, " + inOnePartition
+	r, server := newServedRelease(t, "pinned-edit")
+	r.apply(fmt.Sprintf(spec, server.URL, 1, 0))
+	stage.AwaitValue(t, r.Hub, "default", r.name, "1.0.0 plain")
+
+	server.publishBuild(t, "1.0.0", "rebuilt")
+	r.apply(fmt.Sprintf(spec, server.URL, 2, 0))
+	r.awaitAdvice(`{"spec":{"forceSyncGeneration":1}}`)
+	stage.AwaitValue(t, r.Hub, "default", r.name, "1.0.0 plain")
+
+	r.apply(fmt.Sprintf(spec, server.URL, 2, 1))
+	stage.AwaitValue(t, r.Hub, "default", r.name, "1.0.0 rebuilt")
+	r.run("helmop wait")
+}
+
+func TestPinnedChartThatIsPackedForEachDownloadNeedsARegistry(t *testing.T) {
+	t.Parallel()
+	r, server := newServedRelease(t, "pinned-repacked")
+	server.repacks.Store(true)
+	r.apply(fmt.Sprintf("helm: {repo: %q, chart: app, version: 1.0.0}, "+inOnePartition, server.URL))
+	stage.AwaitObject(t, r.Hub, stage.Bundles, workspace, r.name, "an error", func(b *fleet.Bundle) bool { return b.Status.Summary.ErrApplied > 0 })
+	r.awaitAdvice("copy the chart to a registry")
+
+	r.apply("helm: {repo: 'REGISTRY/charts/app', version: 1.0.0}, " + inOnePartition)
+	stage.AwaitValue(t, r.Hub, "default", r.name, "1.0.0 plain")
+	r.run("helmop wait")
+	r.awaitCondition(t, r.name, "Pinned", "")
+}

@@ -2,16 +2,21 @@ package sources_test
 
 import (
 	"cmp"
+	"encoding/binary"
 	"encoding/pem"
 	"io"
 	"log"
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path"
+	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 
 	ociserver "github.com/google/go-containerregistry/pkg/registry"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"helm.sh/helm/v3/pkg/chart"
 	"helm.sh/helm/v3/pkg/chartutil"
@@ -34,6 +39,9 @@ type chartServer struct {
 	isPublic, gotPassword atomic.Bool
 	// newPassword replaces the usual one, if it is set.
 	newPassword atomic.Pointer[string]
+	// repacks gives each download of an archive from the Helm repository other bytes.
+	repacks   atomic.Bool
+	downloads atomic.Uint32
 }
 
 func (s *chartServer) password() string { return *cmp.Or(s.newPassword.Load(), new(password)) }
@@ -54,6 +62,8 @@ func newChartServer(t *testing.T, versions ...string) *chartServer {
 		case !s.isPublic.Load() && (user != username || sent != s.password()):
 			w.Header().Set("WWW-Authenticate", `Basic realm="charts"`)
 			w.WriteHeader(http.StatusUnauthorized)
+		case s.repacks.Load() && strings.HasSuffix(r.URL.Path, ".tgz"):
+			assert.NoError(t, s.repack(w, path.Base(r.URL.Path)))
 		default:
 			routes.ServeHTTP(w, r)
 		}
@@ -66,12 +76,28 @@ func newChartServer(t *testing.T, versions ...string) *chartServer {
 	return s
 }
 
-// publish packages, indexes and pushes a version of the chart "app" with Helm's own code.
+// repack changes the modification time in an archive's gzip header.
+func (s *chartServer) repack(w io.Writer, name string) error {
+	archive, err := os.ReadFile(filepath.Join(s.dir, name))
+	if err != nil {
+		return err
+	}
+	binary.LittleEndian.PutUint32(archive[4:], s.downloads.Add(1))
+	_, err = w.Write(archive)
+	return err
+}
+
 func (s *chartServer) publish(t *testing.T, version string) {
+	t.Helper()
+	s.publishBuild(t, version, "plain")
+}
+
+// publishBuild packages, indexes and pushes a version of the chart "app" with Helm's own code. color is the default of that value.
+func (s *chartServer) publishBuild(t *testing.T, version, color string) {
 	t.Helper()
 	file, err := chartutil.Save(&chart.Chart{
 		Metadata:  &chart.Metadata{APIVersion: chart.APIVersionV2, Name: "app", Version: version},
-		Raw:       []*chart.File{{Name: "values.yaml", Data: []byte("color: plain")}},
+		Raw:       []*chart.File{{Name: "values.yaml", Data: []byte("color: " + color)}},
 		Templates: []*chart.File{{Name: "templates/cm.yaml", Data: []byte(template)}},
 	}, s.dir)
 	require.NoError(t, err)
