@@ -111,8 +111,10 @@ func (j *judge) judge(bd *fleet.BundleDeployment) {
 		removal.Reason = "the bundle no longer targets the cluster"
 		removal.AbsentGroups = j.absentGroups(removal.Cluster)
 	}
-	// The BundleDeployment's spec cannot be used here: it is not updated once the cluster is no longer targeted.
-	if isPaused := removal.Cluster.Spec.Paused; isPaused || OffSchedule(removal.Cluster) {
+	// With keepResources, bundleplan.ClusterWait decides: it depends on the agent whether the removal changes an object.
+	keepsResources := j.facts.Bundle.Spec.KeepResources || bd.Spec.Options.KeepResources
+	// The BundleDeployment's spec cannot show the pause: it is not updated once the cluster is no longer targeted.
+	if isPaused := removal.Cluster.Spec.Paused; !keepsResources && (isPaused || OffSchedule(removal.Cluster)) {
 		reason := "its cluster is outside of its schedule"
 		if isPaused {
 			reason = "its cluster is paused"

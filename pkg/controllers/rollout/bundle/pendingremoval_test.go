@@ -110,6 +110,37 @@ func TestPausedClusterKeepsABundleThatNoLongerTargetsIt(t *testing.T) {
 	assert.Nil(t, w.deployment("a"))
 }
 
+// If it waited, a version that targets the cluster again would prune the kept objects.
+func TestLeavingTheTargetsWithKeepResourcesDoesNotWaitForTheCluster(t *testing.T) {
+	for name, stop := range map[string]func(*fleet.Cluster){"paused": clusterPaused, "outside its Schedule": windowClosed} {
+		t.Run(name, func(t *testing.T) {
+			w := worldOfTwo(t, readsRemovals)
+			w.changeCluster("a", stop)
+			w.changeBundle(app, keepingResources)
+			w.changeBundle(app, targetingOnlyB)
+
+			w.reconcileLater()
+
+			assert.Nil(t, w.deployment("a"))
+			assert.True(t, w.removalIn(placeOf("a")).KeepResources)
+		})
+	}
+}
+
+func TestPausedClusterStaysWithKeepResourcesIfItsAgentWouldUninstall(t *testing.T) {
+	w := worldOfTwo(t)
+	w.changeCluster("a", clusterPaused)
+	w.changeBundle(app, keepingResources)
+	w.changeBundle(app, targetingOnlyB)
+
+	w.reconcileLater()
+	w.agentsReport()
+	w.reconcileLater()
+
+	assert.NotNil(t, w.deployment("a"))
+	assert.Contains(t, w.readyMessage(), "removal from 1 cluster is waiting, because "+deployment.WaitClusterPaused.Cause())
+}
+
 func TestRecreatedBundleAdoptsAWaitingDeployment(t *testing.T) {
 	for name, pausesWorkspace := range map[string]bool{"active workspace": false, "paused workspace": true} {
 		t.Run(name, func(t *testing.T) {
