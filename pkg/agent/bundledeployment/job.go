@@ -170,7 +170,8 @@ func explainReplacedChart(bd *fleet.BundleDeployment, err error) error {
 	if _, isReplaced := errors.AsType[*helmdeployer.ChartReplacedError](err); !isReplaced {
 		return err
 	}
-	err = fmt.Errorf("%w: if the repository is a mirror, copy the chart there again without repackaging it; otherwise publish the earlier build again", err)
+	err = fmt.Errorf("%w: if the repository is a mirror, copy the chart there again without repackaging it; "+
+		"if its server packs the chart for each download, copy the chart to a registry; otherwise publish the earlier build again", err)
 	advice := redeployAdvice(bd)
 	if source, _ := handoff.SourceOf(bd); source.Rejected != "" || advice == "" {
 		return err

@@ -14,5 +14,6 @@ func TestReplacedChartAdvisesCopyingItToAMirror(t *testing.T) {
 	err := explainReplacedChart(&fleet.BundleDeployment{}, replaced)
 	assert.ErrorIs(t, err, replaced)
 	assert.ErrorContains(t, err, "if the repository is a mirror, copy the chart there again")
+	assert.ErrorContains(t, err, "copy the chart to a registry")
 	assert.NoError(t, explainReplacedChart(&fleet.BundleDeployment{}, nil))
 }

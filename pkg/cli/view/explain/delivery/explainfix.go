@@ -34,10 +34,9 @@ func (a advisor) fix() string {
 	case a.bundle.Spec.HelmOpOptions != nil && a.awaitsMirror():
 		return fmt.Sprintf("If the mirror of cluster %s lacks the version, copy the chart there. Otherwise fix the chart or the settings of HelmOp %s.", a.cluster, a.Name)
 	case a.bundle.Spec.HelmOpOptions != nil && a.mayLackChart():
-		return fmt.Sprintf("If the repository lacks the chart's version, publish it or choose another one. Otherwise fix the chart or the settings of HelmOp %s.", a.Name) +
-			a.forRepackedChart()
+		return fmt.Sprintf("If the repository lacks the chart's version, publish it or choose another one. Otherwise fix the chart or the settings of HelmOp %s.", a.Name)
 	case a.bundle.Spec.HelmOpOptions != nil:
-		return fmt.Sprintf("Fix the chart or the settings of HelmOp %s.", a.Name) + a.forRepackedChart()
+		return fmt.Sprintf("Fix the chart or the settings of HelmOp %s.", a.Name)
 	case a.gitRepo() != "":
 		return a.pushFix()
 	}
@@ -71,17 +70,6 @@ func (a advisor) mayLackChart() bool {
 	}
 	wanted := chartref.Of(bd.Spec.Options.Helm).DisplayVersion()
 	return wanted != "" && (bd.Status.Running == nil || bd.Status.Running.ChartVersion != wanted)
-}
-
-// forRepackedChart continues the advice for a pinned chart that fails to apply. A server that packs the chart for each download
-// causes the same error as a chart that was replaced, but the forced sync in that error does not help.
-func (a advisor) forRepackedChart() string {
-	helm := a.bundle.Spec.Helm
-	if a.causes.Problem.Reason != bdstatus.ApplyError || helm == nil || helm.Digest == "" || chartref.Of(helm).IsOCI() {
-		return ""
-	}
-	return " If the chart counts as replaced even after a forced sync, its server packs it again for each download: " +
-		"copy the chart to a registry, and deploy it from there."
 }
 
 // awaitsMirror reports whether the cluster has not applied a version that it downloads from its target's own repository.
