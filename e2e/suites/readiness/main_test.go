@@ -96,10 +96,11 @@ func concurrently(t *testing.T, tests map[string]func(*testing.T)) {
 	running.Wait()
 }
 
+// newFixture starts control planes for one test, because it installs the hub and joins the cluster.
 func newFixture(t *testing.T) *fixture {
 	lab.NeedNodes(t)
-	planes := stage.SharedClusters(t, stage.SharedPlane{Name: "hub"}, stage.SharedPlane{Name: edge, Options: []lab.Option{lab.WithNodes(1)}})
-	f := &fixture{Fixture: stage.StartHub(t, planes[0].ControlPlane, stage.HubOptions{}), edge: planes[1], seen: map[string][]*fleet.Bundle{}}
+	f := &fixture{Fixture: stage.StartHub(t, lab.New(t), stage.HubOptions{}), seen: map[string][]*fleet.Bundle{}}
+	f.edge = stage.NewCluster(t, lab.WithNodes(1))
 	f.prepareEdge(t)
 	require.NoError(t, f.JoinByManager(t.Context(), f.edge, workspace, edge, nil))
 	f.JoinLocal(t)
