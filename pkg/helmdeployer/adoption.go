@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"helm.sh/helm/v3/pkg/release"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/cli-runtime/pkg/resource"
@@ -119,4 +120,41 @@ func hasHook(revisions []*release.Release, kind, name string) bool {
 	return slices.ContainsFunc(revisions, func(revision *release.Release) bool {
 		return slices.ContainsFunc(revision.Hooks, func(hook *release.Hook) bool { return hook.Kind == kind && hook.Name == name })
 	})
+}
+
+// checkNewHooks refuses a hook that has the name of a user's object, which Helm would delete to make room for it. The guard
+// protects the objects of releases.
+func (op *operation) checkNewHooks(events []release.HookEvent) error {
+	for _, hook := range op.rendered.Hooks {
+		runs := slices.ContainsFunc(hook.Events, func(event release.HookEvent) bool { return slices.Contains(events, event) })
+		if !runs || hook.Name == "" || hasHook(op.ownRevisions(), hook.Kind, hook.Name) {
+			continue
+		}
+		infos, _ := servedObjects(op.client, hook.Manifest) // running the hook reports the error
+		for _, info := range infos {
+			live, err := cluster.Live(info)
+			if err != nil && !apierrors.IsForbidden(err) { // what cannot be read is not deleted either
+				return err
+			}
+			if live == nil {
+				continue
+			}
+			if err := op.checkHookName(info, live); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (op *operation) checkHookName(info *resource.Info, live metav1.Object) error {
+	namespace, owner := cluster.Owner(live)
+	isOurs := namespace == op.owner.Namespace && owner == op.owner.Name
+	if owner != "" && !isOurs {
+		return cluster.RetainedSecretError(live) // no hook has run yet, so the retry after its deletion comes sooner
+	}
+	if isOurs || live.GetAnnotations()[release.HookAnnotation] != "" || belongsToNobody(liveID(info), live) {
+		return nil
+	}
+	return op.objectConflict(liveID(info), Owner{})
 }

@@ -119,8 +119,10 @@ func (op *operation) runAdopting(run func(helmaction.Request) (*release.Release,
 	request := op.helmRequest()
 	isRollback := op.job.Rollback && !op.state.isNew()
 	request.TakeOwnership = op.job.helm().TakeOwnership || op.job.Agent || isRollback
-	if err := op.examineHooks(events, request.TakeOwnership); err != nil {
-		return nil, err
+	if !request.TakeOwnership {
+		if err := op.checkNewHooks(events); err != nil {
+			return nil, err
+		}
 	}
 	deployed, err := run(request)
 	// Helm checks ownership before it writes. Examining only its refusals saves a request for each object.

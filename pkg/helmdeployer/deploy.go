@@ -53,8 +53,6 @@ type operation struct {
 	previous []Deployed
 	// replaced are the deployed revisions of previous.
 	replaced []*release.Release
-	// earlierRuns are the succeeded Jobs and Pods of hooks that an earlier installation has left.
-	earlierRuns kube.ResourceList
 
 	crdWarnings []string
 	// labeledNamespace is set if the bundle has set labels or annotations on its namespace before.
@@ -156,7 +154,7 @@ func (op *operation) loadHistory() (err error) {
 	if op.records, err = op.d.openHistory(op.ctx, op.identity, op.owner); err != nil {
 		return err
 	}
-	op.records.BeforeCreate = func() error { return runSteps(op.ensureNamespace, op.deleteEarlierRuns) }
+	op.records.BeforeCreate = op.ensureNamespace
 	op.helm = newHelm(op.client, op.records, op.owner)
 	revisions := revisionsOf(op.records)
 	for _, revision := range revisions {

@@ -1800,13 +1800,6 @@
   package: ./pkg/helmdeployer
   run: '^TestARetainedSecretThatAnotherClientHasWrittenOutlivesItsClaims$'
 
-- name: 'hooks: a new installation runs a hook whose earlier Job is left'
-  page: docs/reference/applying.md
-  file: pkg/helmdeployer/earlierhooks.go
-  find: 'if needsNewRun && cluster.IsSucceededHook(live) {'
-  replace: 'if false {'
-  run: '^TestEachInstallationRunsItsHooks$'
-
 - name: 'deletion: a recreated bundle leaves what keepResources has kept'
   page: docs/reference/bundle.md
   file: pkg/agent/bundledeployment/deploy.go

@@ -8,7 +8,6 @@ import (
 	"github.com/sirupsen/logrus"
 	"helm.sh/helm/v3/pkg/kube"
 	"helm.sh/helm/v3/pkg/release"
-	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -37,12 +36,6 @@ func hasHookAnnotation(object metav1.Object) bool {
 // runsOnce reports whether an object must be recreated to take effect again.
 func runsOnce(info *resource.Info) bool {
 	return slices.Contains([]schema.GroupKind{jobKind, podKind}, idOf(info).GroupKind)
-}
-
-// IsSucceededHook reports whether a live object is the Job or Pod of a hook, and has succeeded.
-func IsSucceededHook(live metav1.Object) bool {
-	object, ok := live.(*unstructured.Unstructured)
-	return ok && hasHookAnnotation(live) && (trueCondition(object, batchv1.JobComplete) != nil || phaseOf(object) == corev1.PodSucceeded)
 }
 
 // RanHooks reports whether the operation has started a hook.
