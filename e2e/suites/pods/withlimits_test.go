@@ -34,6 +34,7 @@ spec: {restartPolicy: Never, containers: [{name: test, image: %[2]q, imagePullPo
 `
 
 // The tenant's agent runs beside the cluster's own, and has its own workspace, so other tests do not notice it.
+// The name of its file puts it before the tests that leave admission policies in place.
 func TestTenantJoinsDeploysUpgradesAndLeavesWithoutClusterAdmin(t *testing.T) {
 	b := theBed(t)
 	c := &cluster{bed: b, workspace: "tenant", name: "rented", agents: "tenant-fleet", at: b.remote}
