@@ -333,7 +333,7 @@ func byID(objects []*unstructured.Unstructured) map[cluster.ObjectID]*unstructur
 func (op *operation) removePrevious() error {
 	var errs []error
 	for _, other := range op.previous {
-		other.Agent, other.KeepResources, other.DeleteNamespace = other.Agent || op.job.Agent, false, false
+		other.Agent, other.KeepResources, other.DeleteNamespace = other.Agent || op.job.Agent, op.job.KeepDropped, false
 		if err := op.d.uninstallListed(op.ctx, op.safeguards, other); err != nil {
 			errs = append(errs, fmt.Errorf("removing the bundle's previous release %s/%s: %w", other.Namespace, other.Name, err))
 		}

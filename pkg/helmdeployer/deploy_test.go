@@ -160,6 +160,23 @@ func TestOneReleaseNameInTwoNamespaces(t *testing.T) {
 	assert.True(t, w.has("ConfigMap", "ns-two", "a"))
 }
 
+func TestRenamedReleaseLeavesTheObjectsThatWereKept(t *testing.T) {
+	w := newWorld(t)
+	d := w.deployer()
+	_, err := d.Deploy(t.Context(), deleting, raw("app", configMap("a", "one"), configMap("kept", "one")))
+	require.NoError(t, err)
+
+	renamed := raw("app", configMap("a", "two"))
+	renamed.Options.Helm = &fleet.HelmOptions{ReleaseName: "new"}
+	renamed.Release, renamed.KeepDropped = "apps/app:1", true
+	_, err = d.Deploy(t.Context(), deleting, renamed)
+	require.NoError(t, err)
+
+	assert.Equal(t, map[string]any{"key": "two"}, w.data("a"))
+	assert.True(t, w.has("ConfigMap", appNamespace, "kept"))
+	assert.Empty(t, w.states(appNamespace, "app"))
+}
+
 func TestARenamedReleaseGoesOnceTheNewOneIsThere(t *testing.T) {
 	w := newWorld(t)
 	d := w.deployer()

@@ -89,7 +89,8 @@ func (r *Reconciler) requeueHandovers(b bundle, before record.Record) {
 		if r.ReleaseUsed != nil {
 			r.ReleaseUsed(release.Namespace, release.Name)
 		}
-		r.Look(r.records.Bundles(func(other *record.Record) bool { return leftoverOf(other) == release })...)
+		leftovers := r.records.Bundles(func(other *record.Record) bool { return leftoverOf(other) == release })
+		r.Look(slices.DeleteFunc(leftovers, func(name string) bool { return name == b.name })...) // its own retry has a backoff
 	}
 	switch {
 	case b.done&(install|upgrade|uninstall) != 0: // it may have taken a release over, or will not any more
