@@ -1584,6 +1584,14 @@
   package: ./pkg/helmdeployer
   run: '^TestNoSequenceDeletesTheNamespaceOfAStrangersObject$'
 
+- name: 'deletion: a succeeded hook stays with data'
+  page: docs/reference/pruning.md
+  file: pkg/helmdeployer/cluster/succeededhooks.go
+  find: 'found.class != classOther'
+  replace: 'found.class == classNone'
+  package: ./pkg/helmdeployer
+  run: '^TestWhatKeepsAHookInADroppedNamespace$'
+
 - name: 'deletion: an uninstall is marked as begun before it deletes'
   page: docs/reference/pruning.md
   file: pkg/helmdeployer/history/records.go

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"helm.sh/helm/v3/pkg/kube"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -41,6 +42,8 @@ type contents struct {
 	// example is an object of that class. unchecked is the error that left the inventory incomplete.
 	example   string
 	unchecked error
+	// succeededHooks are the Jobs and Pods that did not count.
+	succeededHooks kube.ResourceList
 }
 
 func (c contents) isData() bool { return c.class == classClaim || c.class == classRetained }
@@ -65,8 +68,18 @@ func (c *Client) inventory(q query, cause deletionCause, counted []contentClass)
 	if len(listed.unlisted) > 0 {
 		found.unchecked = listed.unlisted[0].err
 	}
+	if cause == causeDropped && q.namespace != "" {
+		if found.succeededHooks, err = c.findSucceededHooks(listed.objects); err != nil {
+			return found, err
+		}
+	}
 	graph := c.newDeletionGraph(noStep)
-	graph.isUninstalled = c.isUninstalled
+	graph.isUninstalled = func(o liveObject) (bool, error) {
+		if found.succeededHooks.Contains(o.info) {
+			return true, nil
+		}
+		return c.isUninstalled(o)
+	}
 	for _, o := range listed.objects {
 		class, why, err := c.classify(o, cause, listed)
 		if err == nil && class > found.class && slices.Contains(counted, class) {
