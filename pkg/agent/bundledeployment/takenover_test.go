@@ -3,6 +3,7 @@ package bundledeployment
 import (
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -66,4 +67,28 @@ func TestLeftoverThatIsTakenOverIsNoLongerListed(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestFailingAdoptionOfALeftoverIsRetriedWithABackoff(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		r := newRig(t, time.Hour)
+		r.boot().online().deployWithCopy(true)
+		r.remove("app", handoff.Orphaned)
+		r.listsRelease(fleet.LeftoverReasonNamespaceDeleted)
+		const tooMany = 100
+		var writes atomic.Int32
+		r.cluster.Intercept(func(w http.ResponseWriter, request *http.Request) bool {
+			// A loop without a delay would stop the clock, so the writes succeed in the end.
+			isRefused := request.Method != http.MethodGet && strings.HasSuffix(request.URL.Path, "/secrets/login") && writes.Add(1) < tooMany
+			if isRefused {
+				kubetest.Fail(w, http.StatusForbidden, metav1.StatusReasonForbidden, "no writes allowed")
+			}
+			return isRefused
+		})
+
+		r.want("app", "v1", []string{"settings"})
+
+		r.never("the adoption is retried at once", func() bool { return writes.Load() >= tooMany })
+		assert.Positive(t, writes.Load())
+	})
 }
