@@ -24,6 +24,7 @@ import (
 	"github.com/rancher/fleet/pkg/agent/register"
 	"github.com/rancher/fleet/pkg/agent/tokensupply"
 	"github.com/rancher/fleet/pkg/agent/upgrade"
+	"github.com/rancher/fleet/pkg/common/heapgrowth"
 	"github.com/rancher/fleet/pkg/common/names"
 	"github.com/rancher/fleet/pkg/common/transfer"
 	"github.com/rancher/fleet/pkg/helmdeployer/access"
@@ -81,7 +82,7 @@ func Run(ctx context.Context, o Options) error {
 	defer cancel()
 	background.Go(func() { a.serveEndpoints(ctx) })
 	if os.Getenv("GOGC") == "" {
-		background.Go(func() { limitHeapGrowth(ctx, a.helmStarted, liveHeapBytes, setGCPercent) })
+		background.Go(func() { limitHeapGrowth(ctx, a.helmStarted, heapgrowth.LiveBytes, setGCPercent) })
 	}
 	if o.ReadyDir != "" {
 		background.Go(func() { a.reportReadiness(ctx) })

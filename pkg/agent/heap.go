@@ -3,8 +3,9 @@ package agent
 import (
 	"context"
 	"runtime/debug"
-	"runtime/metrics"
 	"time"
+
+	"github.com/rancher/fleet/pkg/common/heapgrowth"
 )
 
 const (
@@ -25,7 +26,7 @@ func limitHeapGrowth(ctx context.Context, helmStarted notifier, live func() uint
 	for current := 0; ; {
 		wanted, check := minHeapGrowth, (<-chan time.Time)(nil)
 		if time.Now().Before(busyUntil) {
-			wanted = int(min(max(100*busyHeadroom/max(live(), 1), minHeapGrowth), maxHeapGrowth))
+			wanted = heapgrowth.Policy{Headroom: busyHeadroom, MinPercent: minHeapGrowth, MaxPercent: maxHeapGrowth}.Percent(live())
 			check = time.After(heapCheckInterval)
 		}
 		if wanted != current {
@@ -40,12 +41,6 @@ func limitHeapGrowth(ctx context.Context, helmStarted notifier, live func() uint
 		case <-check:
 		}
 	}
-}
-
-func liveHeapBytes() uint64 {
-	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	metrics.Read(samples)
-	return samples[0].Value.Uint64()
 }
 
 func setGCPercent(percent int) { debug.SetGCPercent(percent) }

@@ -10,6 +10,8 @@ import (
 	"runtime/metrics"
 	"sync"
 	"time"
+
+	"github.com/rancher/fleet/pkg/common/heapgrowth"
 )
 
 // A worker exits with one of these codes when it exceeds a limit.
@@ -143,9 +145,7 @@ func enforce(l limits) (stop func()) {
 
 // heapGrowth returns the value of GOGC for the heap's current size.
 func heapGrowth() int {
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	metrics.Read(live)
-	return int(min(max(100*heapHeadroom/max(live[0].Value.Uint64(), 1), minHeapGrowth), maxHeapGrowth))
+	return heapgrowth.Policy{Headroom: heapHeadroom, MinPercent: minHeapGrowth, MaxPercent: maxHeapGrowth}.Percent(heapgrowth.LiveBytes())
 }
 
 // usedMemory counts a large allocation before its pages are written.

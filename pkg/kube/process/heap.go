@@ -5,12 +5,12 @@ import (
 	"math"
 	"os"
 	"runtime/debug"
-	"runtime/metrics"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/rancher/fleet/pkg/common/cgroup"
+	"github.com/rancher/fleet/pkg/common/heapgrowth"
 )
 
 // Headroom is how many bytes of garbage may accumulate between two collections, within the percentages below.
@@ -36,15 +36,14 @@ const (
 // reached. Setting GOGC disables the former, and GOMEMLIMIT the latter.
 func LimitHeapGrowth(ctx context.Context, headroom Headroom) {
 	container := cgroup.Find(os.DirFS("/"))
-	live, current := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}, maxGCPercent
+	current := maxGCPercent
 	var containerLimit int64
 	wait.UntilWithContext(ctx, func(context.Context) {
 		if limit := container.Limit(); limit != containerLimit && os.Getenv("GOMEMLIMIT") == "" {
 			containerLimit = limit // a container can be resized while it runs
 			debug.SetMemoryLimit(softMemoryLimit(limit))
 		}
-		metrics.Read(live)
-		if percent := gcPercent(live[0].Value.Uint64(), containerLimit, headroom); percent != current && os.Getenv("GOGC") == "" {
+		if percent := gcPercent(heapgrowth.LiveBytes(), containerLimit, headroom); percent != current && os.Getenv("GOGC") == "" {
 			current = percent
 			debug.SetGCPercent(percent)
 		}
@@ -64,5 +63,5 @@ func gcPercent(liveBytes uint64, containerLimit int64, headroom Headroom) int {
 	if containerLimit > 0 && uint64(containerLimit) >= ampleLimitFactor*liveBytes {
 		return maxGCPercent
 	}
-	return int(min(max(100*uint64(headroom)/max(liveBytes, 1), minGCPercent), maxGCPercent))
+	return heapgrowth.Policy{Headroom: uint64(headroom), MinPercent: minGCPercent, MaxPercent: maxGCPercent}.Percent(liveBytes)
 }
