@@ -1,6 +1,7 @@
 package helmdeployer
 
 import (
+	"context"
 	"net/http"
 	"strings"
 	"testing"
@@ -32,18 +33,48 @@ func TestSucceededHookDoesNotKeepItsNamespace(t *testing.T) {
 	assert.False(t, w.has("Namespace", "", appNamespace))
 }
 
-func TestReinstallInAKeptNamespaceRunsItsHook(t *testing.T) {
+func TestEachReinstallInAKeptNamespaceRunsItsHook(t *testing.T) {
 	w, job := installWithHook(t)
-	first := w.Object("Job", appNamespace, "seed").GetUID()
 	w.putIn(appNamespace, "Secret", "name: theirs")
+	for _, uid := range []string{"second", "third"} { // a Namespace is adopted by a Bundle with another UID
+		_, err := w.uninstall(0)
+		require.NoError(t, err)
+		require.False(t, w.has("Job", appNamespace, "seed"))
+
+		job.UID = uid
+		created, err := w.deploy(job, 0)
+
+		require.NoError(t, err)
+		assert.Equal(t, "jobs", created)
+		assert.True(t, w.has("Secret", appNamespace, "theirs"))
+	}
+}
+
+func TestUninstallLeavesTheHookOfAnotherRelease(t *testing.T) {
+	w, _ := installWithHook(t)
+	w.putIn(appNamespace, "Secret", "name: theirs")
+	theirs := w.Object("Job", appNamespace, "seed")
+	theirs.SetName("theirs")
+	theirs.SetUID("theirs")
+	w.Put(theirs)
+
 	_, err := w.uninstall(0)
-	require.NoError(t, err)
-
-	_, err = w.deploy(job, 0)
 
 	require.NoError(t, err)
-	assert.NotEqual(t, first, w.Object("Job", appNamespace, "seed").GetUID())
-	assert.True(t, w.has("Secret", appNamespace, "theirs"))
+	assert.False(t, w.has("Job", appNamespace, "seed"))
+	assert.True(t, w.has("Job", appNamespace, "theirs"))
+}
+
+func TestInterruptedUninstallDoesNotRepeatAHookInAKeptNamespace(t *testing.T) {
+	w, _ := installWithHook(t, hookOf("Job", "before", "pre-delete", 0, "hook-failed"), hookOf("Job", "after", "post-delete", 0, "hook-failed"))
+	w.putIn(appNamespace, "Secret", "name: theirs")
+	_, err := w.uninstall(2)
+	require.ErrorIs(t, err, context.Canceled)
+
+	created, err := w.uninstall(0)
+
+	require.NoError(t, err)
+	assert.Empty(t, created)
 }
 
 func TestWhatKeepsAHookInADroppedNamespace(t *testing.T) {
@@ -67,11 +98,11 @@ func TestWhatKeepsAHookInADroppedNamespace(t *testing.T) {
 		"the Job failed":  func(w *hookWorld) { w.finish("seed", "Failed") },
 		"the Job is kept": changeJob(complete, map[string]string{"helm.sh/hook": "post-install", "helm.sh/resource-policy": "keep"}),
 		"a user's Job":    changeJob(complete, nil),
-		"no permission": func(w *hookWorld) {
+		"a webhook is down": func(w *hookWorld) {
 			w.breaks(func(rw http.ResponseWriter, r *http.Request) bool {
 				isDenied := r.Method == http.MethodDelete && strings.Contains(r.URL.Path, "/jobs/")
 				if isDenied {
-					kubetest.Fail(rw, http.StatusForbidden, metav1.StatusReasonForbidden, "no permission")
+					kubetest.Fail(rw, http.StatusInternalServerError, metav1.StatusReasonInternalError, "failed calling webhook")
 				}
 				return isDenied
 			})
@@ -101,14 +132,12 @@ func TestKeepResourcesKeepsASucceededHook(t *testing.T) {
 
 func TestSucceededHookStaysUntilTheLastRetainedClaimIsDeleted(t *testing.T) {
 	w, _ := installWithHook(t, claim+"\n")
-	w.putIn(appNamespace, "Secret", "name: theirs")
 	d := w.deployer()
 	guards, retained := retaining()
 	require.NoError(t, d.Uninstall(t.Context(), guards, "app"))
 	require.True(t, w.has("Job", appNamespace, "seed"))
 
 	assertExpiry(t, d, guards, retained.volumes["data"], VolumeGone, "")
-	assertExpiry(t, d, guards, retained.volumes[appNamespace], VolumeAdopted, "Secret apps/theirs")
 
-	assert.False(t, w.has("Job", appNamespace, "seed"))
+	assertExpiry(t, d, guards, retained.volumes[appNamespace], VolumeGone, "")
 }

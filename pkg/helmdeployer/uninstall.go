@@ -267,6 +267,9 @@ func (d *Deployer) deleteRelease(ctx context.Context, safeguards Safeguards, u u
 		if err := runHelmUninstall(ctx, client, u, verified && !safeguards.SkipHooks); err != nil {
 			return err
 		}
+		if verified {
+			u.deleteReusableHooks(client)
+		}
 	}
 	if len(client.Leftovers) > 0 { // Helm did not run, or had nothing to delete
 		if _, errs := client.DeleteWithPropagationPolicy(nil, metav1.DeletePropagationBackground); len(errs) > 0 {

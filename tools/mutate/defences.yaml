@@ -1587,8 +1587,8 @@
 - name: 'deletion: a succeeded hook stays with data'
   page: docs/reference/pruning.md
   file: pkg/helmdeployer/cluster/succeededhooks.go
-  find: 'found.class != classOther'
-  replace: 'found.class == classNone'
+  find: 'found.class > classOther'
+  replace: 'found.class > classProtected'
   package: ./pkg/helmdeployer
   run: '^TestWhatKeepsAHookInADroppedNamespace$'
 

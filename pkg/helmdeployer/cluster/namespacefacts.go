@@ -42,5 +42,5 @@ func (c *Client) checkNamespace(live metav1.Object, v Volume) (verdict, error) {
 	case s.facts.occupantIsPending, s.facts.contents.class == classUninstalling, s.facts.contents.unchecked != nil:
 		return verdict{VolumeInUse, s.reason}, nil
 	}
-	return verdict{VolumeAdopted, s.reason}, c.deleteSucceededHooks(s.facts.contents)
+	return verdict{VolumeAdopted, s.reason}, nil
 }

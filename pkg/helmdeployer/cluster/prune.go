@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"errors"
 	"slices"
 
 	"helm.sh/helm/v3/pkg/kube"
@@ -118,16 +117,12 @@ func (c *Client) removeAll(resources, except kube.ResourceList, policy metav1.De
 	staysWithClaims := func(info *resource.Info) bool { return len(c.claimsLeft) > 0 && isSecret(info) }
 	isOther := func(info *resource.Info) bool { return !isConfig(info) && !isNamespace(info) }
 	isOtherConfig := func(info *resource.Info) bool { return isConfig(info) && !staysWithClaims(info) }
-	for _, phase := range []func(*resource.Info) bool{staysWithClaims, isOther, isOtherConfig} {
+	for _, phase := range []func(*resource.Info) bool{staysWithClaims, isOther, isOtherConfig, isNamespace} {
 		if _, err := c.removeWith(reads, dropped.Filter(phase), causeDropped, policy); err != nil {
 			return err
 		}
 	}
-	namespaces, err := c.removeWith(reads, dropped.Filter(isNamespace), causeDropped, policy)
-	for _, s := range namespaces {
-		err = errors.Join(err, c.deleteSucceededHooks(s.facts.contents))
-	}
-	return err
+	return nil
 }
 
 func isNamespace(info *resource.Info) bool { return idOf(info).GroupKind == namespaceKind }

@@ -1,11 +1,14 @@
 package cluster
 
 import (
+	"cmp"
+
 	"helm.sh/helm/v3/pkg/kube"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/cli-runtime/pkg/resource"
 )
 
 // findSucceededHooks returns the Jobs and Pods of hooks that have succeeded. They do not keep a dropped Namespace.
@@ -29,12 +32,24 @@ func hasSucceeded(live *unstructured.Unstructured) bool {
 	return trueCondition(live, batchv1.JobComplete) != nil || phaseOf(live) == corev1.PodSucceeded
 }
 
-// deleteSucceededHooks deletes them from a Namespace that stays only for ordinary objects. The next installation would otherwise
-// take those runs for its own, and skip its hooks. They stay with data, because they have run against it.
-func (c *Client) deleteSucceededHooks(found contents) error {
-	if found.class != classOther || found.unchecked != nil || len(found.succeededHooks) == 0 {
-		return nil
+// DeleteSucceededHooks deletes those of an uninstalled release's hooks that have succeeded in a Namespace which it declared and
+// could not delete. A hook stays with a claim, a protected object or an object that was handed over, because it may have set that up.
+func (c *Client) DeleteSucceededHooks(hooks kube.ResourceList) error {
+	for namespace := range c.KeptNamespaces() {
+		candidates := hooks.Filter(func(info *resource.Info) bool { return info.Namespace == namespace })
+		if len(candidates) == 0 || c.NamespaceInUse(namespace) {
+			continue
+		}
+		found, err := c.inventory(query{namespace: namespace}, causeDropped, keepsNamespace[causeDropped])
+		if err = cmp.Or(err, found.unchecked); err != nil {
+			return err
+		}
+		if found.class > classOther {
+			continue
+		}
+		if _, err := c.remove(candidates.Intersect(found.succeededHooks), causeHookPolicy, background); err != nil {
+			return err
+		}
 	}
-	_, err := c.remove(found.succeededHooks, causeHookPolicy, background)
-	return ignoreForbidden(err) // keeping a namespace needs no permission
+	return nil
 }
