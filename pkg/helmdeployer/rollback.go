@@ -140,9 +140,11 @@ func (op *operation) rollBackTo(target *release.Release) error {
 }
 
 func (op *operation) uninstallAttempt() error {
+	attempt := op.records.Newest()
 	if err := op.helm.Uninstall(helmaction.Hooks{Timeout: op.timeout()}); err != nil {
 		return fmt.Errorf("an error occurred while uninstalling the release: %w", err)
 	}
+	deleteReusableHooks(op.client, op.owner, attempt)
 	return nil
 }
 

@@ -11,16 +11,23 @@ import (
 
 // deleteReusableHooks lets the next installation run its hooks, although the release's Namespace has stayed. It follows the uninstall,
 // because an interrupted one resumes its hooks. A failure is only logged: the release is gone, so no retry would know them.
-func (u uninstallation) deleteReusableHooks(client *cluster.Client) {
+func deleteReusableHooks(client *cluster.Client, owner Owner, uninstalled *release.Release) {
 	var hooks kube.ResourceList
-	for _, hook := range u.state.last.Hooks {
+	for _, hook := range uninstalled.Hooks {
 		if isReusable(hook) {
 			infos, _ := servedObjects(client, hook.Manifest) // an invalid hook has never run
 			hooks = append(hooks, infos...)
 		}
 	}
-	if err := client.DeleteSucceededHooks(hooks); err != nil {
-		releaseLog(u.owner).WithError(err).Warn("Cannot delete the hooks that have succeeded; they do not run again until you delete them")
+	if len(hooks) == 0 {
+		return
+	}
+	objects, err := servedObjects(client, uninstalled.Manifest)
+	if err == nil {
+		err = client.DeleteSucceededHooks(hooks, objects)
+	}
+	if err != nil {
+		releaseLog(owner).WithError(err).Warn("Cannot delete the hooks that have succeeded; they do not run again until you delete them")
 	}
 }
 

@@ -264,11 +264,12 @@ func (d *Deployer) deleteRelease(ctx context.Context, safeguards Safeguards, u u
 		if !verified {
 			releaseLog(u.owner).Warn("Skipping the release's hooks: the agent cannot verify that it owns the release")
 		}
-		if err := runHelmUninstall(ctx, client, u, verified && !safeguards.SkipHooks); err != nil {
-			return err
+		err := runHelmUninstall(ctx, client, u, verified && !safeguards.SkipHooks)
+		if isGone := u.records.Newest() == nil; isGone && verified { // also after a failed post-delete hook
+			deleteReusableHooks(client, u.owner, last)
 		}
-		if verified {
-			u.deleteReusableHooks(client)
+		if err != nil {
+			return err
 		}
 	}
 	if len(client.Leftovers) > 0 { // Helm did not run, or had nothing to delete

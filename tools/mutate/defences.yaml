@@ -1584,7 +1584,7 @@
   package: ./pkg/helmdeployer
   run: '^TestNoSequenceDeletesTheNamespaceOfAStrangersObject$'
 
-- name: 'deletion: a succeeded hook stays with data'
+- name: 'deletion: a succeeded hook stays with a protected object'
   page: docs/reference/pruning.md
   file: pkg/helmdeployer/cluster/succeededhooks.go
   find: 'found.class > classOther'

@@ -8,8 +8,11 @@ import (
 
 // namespaceFactsOf returns what a Namespace itself shows.
 func (c *Client) namespaceFactsOf(live metav1.Object) namespaceFacts {
-	name := live.GetName()
-	return namespaceFacts{isNamespace: true, origin: nsorigin.Of(live), protected: nsorigin.IsProtected(name) || name == c.Bundle.AgentNamespace}
+	return namespaceFacts{isNamespace: true, origin: nsorigin.Of(live), protected: c.isSystemNamespace(live.GetName())}
+}
+
+func (c *Client) isSystemNamespace(name string) bool {
+	return nsorigin.IsProtected(name) || name == c.Bundle.AgentNamespace
 }
 
 // observeOccupants finds a bundle that needs a namespace.

@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/cli-runtime/pkg/resource"
 )
 
@@ -33,12 +34,16 @@ func hasSucceeded(live *unstructured.Unstructured) bool {
 }
 
 // DeleteSucceededHooks deletes those of an uninstalled release's hooks that have succeeded in a Namespace which it declared and
-// could not delete. A hook stays with a claim, a protected object or an object that was handed over, because it may have set that up.
-func (c *Client) DeleteSucceededHooks(hooks kube.ResourceList) error {
+// could not delete. objects are the release's. A hook stays with a claim, a protected object or an object that was handed over,
+// because it may have set that up.
+func (c *Client) DeleteSucceededHooks(hooks, objects kube.ResourceList) error {
 	for namespace := range c.KeptNamespaces() {
 		candidates := hooks.Filter(func(info *resource.Info) bool { return info.Namespace == namespace })
-		if len(candidates) == 0 || c.NamespaceInUse(namespace) {
+		if len(candidates) == 0 || c.NamespaceInUse(namespace) || c.isSystemNamespace(namespace) {
 			continue
+		}
+		if hasData, err := c.hasClaimBeside(objects); hasData || err != nil {
+			return err
 		}
 		found, err := c.inventory(query{namespace: namespace}, causeDropped, keepsNamespace[causeDropped])
 		if err = cmp.Or(err, found.unchecked); err != nil {
@@ -52,4 +57,18 @@ func (c *Client) DeleteSucceededHooks(hooks kube.ResourceList) error {
 		}
 	}
 	return nil
+}
+
+// hasClaimBeside reports whether a claim stays in the namespace of one of the objects.
+func (c *Client) hasClaimBeside(objects kube.ResourceList) (bool, error) {
+	namespaces := sets.New[string]()
+	for _, info := range objects {
+		namespaces.Insert(info.Namespace)
+	}
+	for namespace := range namespaces.Delete("") {
+		if claims, err := c.claimsIn(namespace); len(claims) > 0 || err != nil {
+			return len(claims) > 0, err
+		}
+	}
+	return false, nil
 }
