@@ -100,5 +100,6 @@ func Runs(bd *fleet.BundleDeployment, deploymentID string) bool {
 
 // RunsOnly is Runs, unless the agent reports an unfinished deployment. A failed upgrade may have replaced some of the objects.
 func RunsOnly(bd *fleet.BundleDeployment, deploymentID string) bool {
-	return Runs(bd, deploymentID) && falseCondition(bd, fleet.BundleDeploymentConditionDeployed) == nil
+	isUnfinished := falseCondition(bd, fleet.BundleDeploymentConditionDeployed) != nil || falseCondition(bd, fleet.BundleDeploymentConditionInstalled) != nil
+	return Runs(bd, deploymentID) && !isUnfinished
 }

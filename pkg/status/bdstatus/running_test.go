@@ -25,3 +25,16 @@ func TestAvailableAgreesWithThePhase(t *testing.T) {
 	held := parse[fleet.BundleDeployment](t, wantsV2, `status: {running: {deploymentID: v3}}`, notDeployed("HeldAfterRestore", "", "null"))
 	assert.True(t, bdstatus.Available(bdstatus.ForRollout(held)))
 }
+
+func TestRunsOnlyIsFalseAfterAFailedUpgrade(t *testing.T) {
+	const runsV1 = `status: {running: {deploymentID: v1}}`
+	assert.True(t, bdstatus.RunsOnly(parse[fleet.BundleDeployment](t, runsV1), "v1"))
+	for _, conditions := range []string{
+		`[{type: Deployed, status: "False"}]`,
+		`[{type: Deployed, status: "True"}, {type: Installed, status: "False"}]`,
+	} {
+		bd := parse[fleet.BundleDeployment](t, runsV1, "status: {conditions: "+conditions+"}")
+		assert.True(t, bdstatus.Runs(bd, "v1"), conditions)
+		assert.False(t, bdstatus.RunsOnly(bd, "v1"), conditions)
+	}
+}
