@@ -331,3 +331,19 @@ func TestUninstallIsMarkedAsBegunBeforeItDeletes(t *testing.T) {
 
 	assert.Equal(t, []string{"1 uninstalling"}, states.Load(), "after a crash, the release would seem deployed without its objects")
 }
+
+func TestUninstallReportsNoSearchAfterItsFirstDeletion(t *testing.T) {
+	w := newNamespaceWorld(t)
+	w.deploy(declaring("app", "shop"))
+	var hadObject []bool
+	ctx := OnProgress(t.Context(), func(message string) {
+		if message != "" {
+			hadObject = append(hadObject, w.has("ConfigMap", appNamespace, "app"))
+		}
+	})
+
+	require.NoError(t, w.d.Uninstall(ctx, deleting, "app"))
+
+	assert.False(t, w.has("Namespace", "", "shop"))
+	assert.Equal(t, []bool{true}, hadObject, "a bundle that returns cancels a reported wait, and skips its install hooks")
+}

@@ -80,6 +80,8 @@ type Client struct {
 	hookReads *sharedReads
 	// schedulesSearch is set from the start of a prune or uninstall until its first search, which alone waits for others.
 	schedulesSearch *atomic.Bool
+	// isPartlyUninstalled is set once an uninstall has deleted one of the release's objects.
+	isPartlyUninstalled *atomic.Bool
 	// spared holds the hooks that Delete left in place, which WaitForDelete must not wait for.
 	spared   map[*resource.Info]bool
 	retained map[ObjectID]bool
@@ -116,6 +118,7 @@ func (i *Identity) NewClient(ctx context.Context, release Release, log func(stri
 		defined: map[schema.GroupVersionKind]render.Kind{}, spared: map[*resource.Info]bool{}, retained: map[ObjectID]bool{},
 		inUse: &sync.Map{}, keptNamespaces: &sync.Map{}, warnings: &sync.Map{}, applied: &sync.Map{}, disrupted: &atomic.Bool{},
 		hookErr: &atomic.Pointer[error]{}, resumed: map[ObjectID]*resumedHook{}, schedulesSearch: &atomic.Bool{}, parsed: &atomic.Pointer[parsedManifest]{},
+		isPartlyUninstalled: &atomic.Bool{},
 	}
 }
 

@@ -233,6 +233,9 @@ func (c *Client) execute(s *step) error {
 		if err := c.detachDependents(s); err != nil {
 			return err
 		}
+		if isUninstall := s.facts.cause == causeDropped && len(c.remaining) == 0; isUninstall {
+			c.isPartlyUninstalled.Store(true)
+		}
 		return c.deleteObject(s.info, s.uid, s.version, s.policy)
 	}
 	return nil

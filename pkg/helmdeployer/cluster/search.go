@@ -138,9 +138,12 @@ func newSearcher(agent *Identity) *searcher {
 // search returns the result of a search that begins after this call.
 func (c *Client) search(q query) (listing, error) {
 	defer Waiting(c.ctx)()
-	report := progress(c.ctx)
-	report("waiting for the list of objects that a deletion would affect")
-	defer report("")
+	// A bundle that returns cancels a reported wait. It would then recreate the deleted objects in an upgrade, without install hooks.
+	if !c.isPartlyUninstalled.Load() {
+		report := progress(c.ctx)
+		report("waiting for the list of objects that a deletion would affect")
+		defer report("")
+	}
 	s := c.identity.cluster.searcher
 	var notBefore time.Time
 	if c.schedulesSearch.Swap(false) {
