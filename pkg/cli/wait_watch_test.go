@@ -78,6 +78,19 @@ func TestWaitListsOnceAndThenWatches(t *testing.T) {
 	})
 }
 
+func TestWaitSucceedsBeforeItsNextPoll(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		h := hubWithReadyBundle(t)
+		command := startWaitForUnreadyCluster(t, h, endWatchesOnTime)
+		began := time.Now()
+
+		setReady(h, true)
+
+		command.await(appIsReady)
+		assert.Less(t, time.Since(began), time.Second, "the clock is simulated")
+	})
+}
+
 func TestWaitListsSharedObjectsOnceForAllBundles(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		h := hubWithReadyBundle(t)

@@ -25,6 +25,9 @@ const (
 	unusedLimit = time.Minute
 	// startupLimit is how long an API server that restarts may refuse a read, until it has loaded its roles and CRDs.
 	startupLimit = 30 * time.Second
+	// After a check for a change, a wait pauses for minChangePause, or for changePauseFactor times as long as that check took.
+	minChangePause    = 100 * time.Millisecond
+	changePauseFactor = 4
 )
 
 // Follower lets the checks of a wait list what they need once, and then watch it. A watch can lag, so it only keeps a wait waiting:
@@ -33,6 +36,7 @@ type Follower struct {
 	client     *Client
 	selections map[selectionKey]*selection
 	watches    sync.WaitGroup
+	changed    chan struct{}
 	// check is the number of the current check, and usedWatch is set once that has read from a watch.
 	check     int
 	usedWatch bool
@@ -70,7 +74,7 @@ type followerKey struct{}
 
 // NewFollower returns a Follower, which the caller must stop.
 func (c *Client) NewFollower() *Follower {
-	return &Follower{client: c, selections: map[selectionKey]*selection{}}
+	return &Follower{client: c, selections: map[selectionKey]*selection{}, changed: make(chan struct{}, 1)}
 }
 
 // FollowerOf returns the Follower in the context that Check passes to its condition, and otherwise nil.
@@ -98,6 +102,39 @@ func (f *Follower) Check(ctx context.Context, condition wait.ConditionWithContex
 		f.updateWatches(ctx)
 	}
 	return done, err
+}
+
+// CheckChanges fills the time between two checks: it evaluates isDone whenever a watch delivers a change, until that is true or the
+// time is over. It returns at once if the last check read objects that no watch follows, because each check would list them again.
+func (f *Follower) CheckChanges(ctx context.Context, limit time.Duration, isDone func(context.Context) bool) bool {
+	limited, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	for f.watchesAll() {
+		select {
+		case <-limited.Done():
+			return false
+		case <-f.changed:
+		}
+		began := time.Now()
+		if done, _ := f.Check(ctx, func(ctx context.Context) (bool, error) { return isDone(ctx), nil }); done {
+			return true
+		}
+		select {
+		case <-limited.Done():
+			return false
+		case <-time.After(max(minChangePause, changePauseFactor*time.Since(began))):
+		}
+	}
+	return false
+}
+
+func (f *Follower) watchesAll() bool {
+	for _, s := range f.selections {
+		if s.listedIn == f.check && s.err == nil && s.cancelWatch == nil {
+			return false
+		}
+	}
+	return true
 }
 
 // Stop ends all watches.
@@ -163,7 +200,7 @@ func listSelection[T any](ctx context.Context, f *Follower, key selectionKey, cl
 	case s.isWatched():
 		f.usedWatch = true
 	default:
-		mirror := &typedMirror[T, *T]{client: client, options: options, reduce: func(obj *T) *T { return obj }}
+		mirror := &typedMirror[T, *T]{client: client, options: options, changed: f.changed, reduce: func(obj *T) *T { return obj }}
 		s.mirror, s.listedIn = mirror, f.check
 		s.err = s.excuseRestart(mirror.list(ctx))
 	}

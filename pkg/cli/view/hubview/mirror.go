@@ -39,6 +39,8 @@ type typedMirror[T, R any] struct {
 	options  metav1.ListOptions
 	reduce   func(*T) R
 	set      func(*overview.Snapshot, []R)
+	// changed is optional, and is signaled after a watch has changed an item.
+	changed chan<- struct{}
 
 	// version is where the next watch starts. It is empty if a list must come first.
 	version string
@@ -113,6 +115,10 @@ func (m *typedMirror[T, R]) update(event watch.EventType, u *unstructured.Unstru
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.sorted = nil
+	select {
+	case m.changed <- struct{}{}: // its receiver needs the lock to read the items
+	default:
+	}
 	if event == watch.Deleted {
 		delete(m.items, names.NamespacedName(u))
 		return nil

@@ -103,7 +103,19 @@ func (w *BundleWait) Run(ctx context.Context) (ready []*fleet.Bundle, unchecked 
 		}
 		return false, nil
 	}
-	err = wait.PollUntilContextCancel(ctx, waitInterval, true, func(ctx context.Context) (bool, error) { return w.follower.Check(ctx, isOver) })
+	// Only success is noticed between two polls, so that a rollout does not print a line for each cluster.
+	isReady := func(ctx context.Context) bool {
+		var err error
+		ready, err = w.check(ctx)
+		return err == nil
+	}
+	err = wait.PollUntilContextCancel(ctx, waitInterval, true, func(ctx context.Context) (bool, error) {
+		nextPoll := time.Now().Add(waitInterval)
+		if done, err := w.follower.Check(ctx, isOver); done || err != nil {
+			return done, err
+		}
+		return w.follower.CheckChanges(ctx, time.Until(nextPoll), isReady), nil
+	})
 	if wait.Interrupted(err) {
 		err = reason
 		if _, isPending := errors.AsType[pendingError](reason); isPending && w.controllersUnknown != "" {
