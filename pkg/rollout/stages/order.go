@@ -26,7 +26,7 @@ func (e *evaluation) isEverywhere() bool {
 	isReleased := false
 	for _, s := range e.stages {
 		for _, c := range s.members {
-			if !c.released && c.Deployment != nil && (c.Deployment.Spec.DeploymentID != "" || e.isOfEarlierBundle(c.Deployment)) {
+			if bd := c.Deployment; bd != nil && (!c.released && bd.Spec.DeploymentID != "" || e.isOfEarlierBundle(bd)) {
 				return false
 			}
 			isReleased = isReleased || c.released
@@ -35,8 +35,8 @@ func (e *evaluation) isEverywhere() bool {
 	return isReleased
 }
 
-// isOfEarlierBundle reports whether the Bundle was recreated since, as after a restore has pruned it. The record that was lost with
-// it may have held the version back from that cluster.
+// isOfEarlierBundle reports whether the Bundle was recreated since, as after a restore has pruned it or while a paused cluster
+// kept its release. The record that was lost with it may have held the version back from some clusters.
 func (e *evaluation) isOfEarlierBundle(bd *fleet.BundleDeployment) bool {
 	source, ok := handoff.SourceOf(bd)
 	return ok && source.BundleUID != e.Bundle.UID

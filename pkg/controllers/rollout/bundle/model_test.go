@@ -613,6 +613,14 @@ func TestRolloutModelRegressions(t *testing.T) {
 			scenario{onlyOrder: true},
 			[]event{{"back up", "", 29}, {"bad commit", "", 70}, {"change partition", "prod2", 76}, {"move", "", 80}, {restoreInPlace, "", 59}},
 		},
+		"a GitRepo is recreated while its broken canary is paused": {
+			scenario{onlyOrder: true, twoClusters: true, week: true},
+			[]event{{"bad commit", "", 0}, {"wait", "", 9}, {"pause cluster", "canary", 0}, {"recreate source", "", 0}, {"wait", "", 9}},
+		},
+		"a paused cluster rejoins after its GitRepo was recreated": {
+			scenario{onlyOrder: true, twoClusters: true, week: true},
+			[]event{{"pause cluster", "prod", 0}, {"recreate source", "", 0}, {"rejoin", "prod", 0}},
+		},
 		"a canary crashes once before the last cluster is noticed as offline": {
 			scenario{onlyOrder: true, large: true, week: true}, []event{{"lose link", "prod", 81}, {"recreate source", "", 2}, {"crash once", "canary", 68}},
 		},
