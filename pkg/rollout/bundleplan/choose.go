@@ -296,6 +296,8 @@ func (p *planner) earlierID(c *cluster) string {
 		return bd.Status.AppliedDeploymentID
 	case has.Wanted == p.Candidate.Revision && !t.IsReleased():
 		return bd.Spec.DeploymentID
+	case has.Wanted == 0 && c.isOnlyForcedSync(): // a recreated Bundle has lost the revision
+		return bd.Spec.DeploymentID
 	}
 	return ""
 }

@@ -617,6 +617,11 @@ func TestRolloutModelRegressions(t *testing.T) {
 			scenario{onlyOrder: true, twoClusters: true, week: true},
 			[]event{{"bad commit", "", 0}, {"wait", "", 9}, {"pause cluster", "canary", 0}, {"recreate source", "", 0}, {"wait", "", 9}},
 		},
+		"a sync is forced after a GitRepo was recreated with its broken canary paused": {
+			scenario{onlyOrder: true, twoClusters: true, week: true}, []event{
+				{"bad commit", "", 0}, {"wait", "", 9}, {"pause cluster", "canary", 0}, {"recreate source", "", 0}, {"force sync", "", 0}, {"wait", "", 9},
+			},
+		},
 		"a paused cluster rejoins after its GitRepo was recreated": {
 			scenario{onlyOrder: true, twoClusters: true, week: true},
 			[]event{{"pause cluster", "prod", 0}, {"recreate source", "", 0}, {"rejoin", "prod", 0}},
