@@ -121,14 +121,22 @@ func TestUndoneInstallDeletesItsHook(t *testing.T) {
 }
 
 func TestHookStaysWithAClaimInAnotherNamespace(t *testing.T) {
-	w, _ := installWithHook(t, namespaceWith("db", "labels: {}")+"\n", "{apiVersion: v1, kind: ConfigMap, metadata: {name: db, namespace: db}}\n")
-	w.putIn(appNamespace, "Secret", "name: theirs")
-	w.putIn("db", claimKind, "name: data")
+	namespace := namespaceWith("db", "labels: {}") + "\n"
+	for name, objects := range map[string][]string{
+		"with an object": {namespace, "{apiVersion: v1, kind: ConfigMap, metadata: {name: db, namespace: db}}\n"},
+		"only declared":  {namespace},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w, _ := installWithHook(t, objects...)
+			w.putIn(appNamespace, "Secret", "name: theirs")
+			w.putIn("db", claimKind, "name: data")
 
-	_, err := w.uninstall(0)
+			_, err := w.uninstall(0)
 
-	require.NoError(t, err)
-	assert.True(t, w.has("Job", appNamespace, "seed"))
+			require.NoError(t, err)
+			assert.True(t, w.has("Job", appNamespace, "seed"))
+		})
+	}
 }
 
 func TestHookStaysInASystemNamespace(t *testing.T) {

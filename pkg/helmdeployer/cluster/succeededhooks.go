@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"slices"
 
 	"helm.sh/helm/v3/pkg/kube"
 	batchv1 "k8s.io/api/batch/v1"
@@ -42,7 +43,7 @@ func (c *Client) DeleteSucceededHooks(hooks, objects kube.ResourceList) error {
 		if len(candidates) == 0 || c.NamespaceInUse(namespace) || c.isSystemNamespace(namespace) {
 			continue
 		}
-		if hasData, err := c.hasClaimBeside(objects); hasData || err != nil {
+		if hasData, err := c.hasClaimBeside(slices.Concat(objects, hooks)); hasData || err != nil {
 			return err
 		}
 		found, err := c.inventory(query{namespace: namespace}, causeDropped, keepsNamespace[causeDropped])
@@ -59,10 +60,13 @@ func (c *Client) DeleteSucceededHooks(hooks, objects kube.ResourceList) error {
 	return nil
 }
 
-// hasClaimBeside reports whether a claim stays in the namespace of one of the objects.
+// hasClaimBeside reports whether a claim stays in a namespace that is or holds one of the objects.
 func (c *Client) hasClaimBeside(objects kube.ResourceList) (bool, error) {
 	namespaces := sets.New[string]()
 	for _, info := range objects {
+		if isNamespace(info) {
+			namespaces.Insert(info.Name)
+		}
 		namespaces.Insert(info.Namespace)
 	}
 	for namespace := range namespaces.Delete("") {
