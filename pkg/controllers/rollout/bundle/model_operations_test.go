@@ -120,7 +120,10 @@ func (m *model) checkOperations() {
 	if rollout := b.Status.Rollout; l.rollbackTo == 0 && rollout != nil {
 		m.require(outdated > 0 || ready.Reason != fleet.BundleReasonSoaking, "a soak that protects no cluster holds back Ready")
 		isGood := b.Status.History[0].Outcome == fleet.RevisionReady
-		isDown := func(c *modelCluster) bool { return m.isReportedDown(c, b, l.head().version) } // checkGoodVersion forbids it then
+		// A pause does not excuse a cluster on which the version is down.
+		isDown := func(c *modelCluster) bool {
+			return m.isTargeted(c) && !c.offline && m.lastReportIsDown(c, b, l.head().version)
+		}
 		isReadyEverywhere := expected == 0 && current > 0 && !slices.ContainsFunc(m.sites, isDown)
 		m.require(isGood || !rollout.Finished || !isReadyEverywhere, "%s is ready on all watched clusters, but is not good", l.head().version)
 	}

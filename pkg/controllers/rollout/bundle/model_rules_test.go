@@ -205,10 +205,14 @@ func (m *model) mayLookReady(c *modelCluster, name, version string) bool {
 	return isReady(c.deployments[name]) || isReady(cached)
 }
 
-// isReportedDown reports whether the hub knows that a version has no ready Pod on a cluster, or has yet to recover there.
 func (m *model) isReportedDown(c *modelCluster, b *fleet.Bundle, version string) bool {
+	return m.isWatched(c, b) && m.lastReportIsDown(c, b, version)
+}
+
+// lastReportIsDown reports whether the hub knows that a version has no ready Pod on a cluster, or has yet to recover there.
+func (m *model) lastReportIsDown(c *modelCluster, b *fleet.Bundle, version string) bool {
 	r, bd := c.releases[b.Name], c.deployments[b.Name]
-	if !m.isWatched(c, b) || r == nil || r.version != version || bd == nil {
+	if r == nil || r.version != version || bd == nil {
 		return false
 	}
 	awaitsJob := c.isRunningJob(r) && m.ledgerOf(b.Name).rollbackTo == 0

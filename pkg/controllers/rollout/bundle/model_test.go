@@ -622,6 +622,11 @@ func TestRolloutModelRegressions(t *testing.T) {
 				{"bad commit", "", 0}, {"wait", "", 9}, {"pause cluster", "canary", 0}, {"recreate source", "", 0}, {"force sync", "", 0}, {"wait", "", 9},
 			},
 		},
+		"a paused cluster crashes once after its GitRepo was recreated": {
+			scenario{twoClusters: true, week: true}, []event{
+				{"pause cluster", "prod", 0}, {"recreate source", "", 0}, {"offline", "canary", 0}, {"lose link", "canary", 0}, {"crash once", "prod", 0},
+			},
+		},
 		"a paused cluster rejoins after its GitRepo was recreated": {
 			scenario{onlyOrder: true, twoClusters: true, week: true},
 			[]event{{"pause cluster", "prod", 0}, {"recreate source", "", 0}, {"rejoin", "prod", 0}},
