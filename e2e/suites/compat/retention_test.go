@@ -39,7 +39,7 @@ func testDeadlines(t *testing.T, from release, values map[string]any) {
 	hub.InstallCharts(t)
 	hub.RunController(t)
 	hub.JoinLocal(t)
-	running := local.dropClaim(t, "before").Deadline
+	running := local.dropClaim(t, from, "before").Deadline
 	require.WithinDuration(t, time.Now().Add(24*time.Hour), running.Time, timeout)
 
 	hub.StopController(t)
@@ -50,7 +50,7 @@ func testDeadlines(t *testing.T, from release, values map[string]any) {
 	local.awaitRetained(t, "PersistentVolumeClaim", "before", "as the old agent understands the new hub", func(v fleet.RetainedVolume) bool {
 		return isSet && v.Deadline.Equal(&running) || !isSet && v.Deadline.After(time.Now().AddDate(90, 0, 0))
 	})
-	local.dropClaim(t, "after")
+	local.dropClaim(t, from, "after")
 
 	require.NoError(t, hub.InstallHub(stage.Context(t), hub.Values(map[string]any{
 		"agentImage": map[string]any{"tag": "next"}, "agentUpgrade": map[string]any{"soak": "0s"},
@@ -67,8 +67,8 @@ func testDeadlines(t *testing.T, from release, values map[string]any) {
 	stage.AwaitDeleted(t, local.Cluster, corev1.SchemeGroupVersion.WithResource("namespaces"), "", "before")
 }
 
-// dropClaim deploys and deletes a Bundle that has a Namespace and a claim of this name.
-func (c downstream) dropClaim(t *testing.T, name string) fleet.RetainedVolume {
+// dropClaim deploys and then drops a Namespace and a claim of this name.
+func (c downstream) dropClaim(t *testing.T, agent release, name string) fleet.RetainedVolume {
 	manifests := fmt.Sprintf("{apiVersion: v1, kind: Namespace, metadata: {name: %s}}\n---\n{apiVersion: v1, kind: PersistentVolumeClaim, "+
 		"metadata: {namespace: %[1]s, name: %[1]s}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}", name)
 	require.NoError(t, stage.Create(t.Context(), c.hub, stage.Bundles, "Bundle", c.workspace, &fleet.Bundle{
@@ -80,9 +80,14 @@ func (c downstream) dropClaim(t *testing.T, name string) fleet.RetainedVolume {
 	stage.AwaitObject(t, c.hub, stage.BundleDeployments, c.object(t).Status.Namespace, name, "deployed", func(bd *fleet.BundleDeployment) bool {
 		return bd.Status.Running != nil
 	})
-	stage.DeleteAndAwait(t, c.hub, stage.Bundles, c.workspace, name)
-	c.awaitRetained(t, "Namespace", name, "after the uninstall", func(fleet.RetainedVolume) bool { return true })
-	return c.awaitRetained(t, "PersistentVolumeClaim", name, "after the uninstall", func(fleet.RetainedVolume) bool { return true })
+	if agent == eleventhRelease { // it deletes the volumes of a Bundle that a user deletes
+		stage.Patch(t, c.hub, stage.Bundles, c.workspace, name, fmt.Sprintf(
+			`{"spec": {"resources": [{"name": "all.yaml", "content": "---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: %s}}"}]}}`, name))
+	} else {
+		stage.DeleteAndAwait(t, c.hub, stage.Bundles, c.workspace, name)
+	}
+	c.awaitRetained(t, "Namespace", name, "after the drop", func(fleet.RetainedVolume) bool { return true })
+	return c.awaitRetained(t, "PersistentVolumeClaim", name, "after the drop", func(fleet.RetainedVolume) bool { return true })
 }
 
 func (c downstream) awaitRetained(t *testing.T, kind, name, how string, check func(fleet.RetainedVolume) bool) (found fleet.RetainedVolume) {
