@@ -1,5 +1,5 @@
 // Package manual types the commands of the tutorial, the examples and the guides, and compares the output that the pages show.
-// The tutorial runs on the clusters of scripts/demo. TestGuides has its own, and is not part of `scripts/test core`.
+// The tutorial runs on the clusters of scripts/demo. TestGuides has its own, and is not part of `scripts/test ci`.
 package manual
 
 import (
